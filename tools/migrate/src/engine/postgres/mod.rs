@@ -3,6 +3,7 @@
 mod adopting;
 mod app_triggers;
 mod app_views;
+mod breakages;
 mod catalog;
 mod checks;
 mod clearing;

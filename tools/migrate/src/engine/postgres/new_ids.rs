@@ -1,9 +1,14 @@
-//! Implements `Method` for a migration to new ids on PostgreSQL: it runs the checks for a plan, and
-//! selects the steps of each phase.
+//! A migration to new ids on PostgreSQL, in the order in which it happens:
+//!
+//! 1. Each command [reads the facts](read_facts) on which the steps depend.
+//! 2. A new plan also gets [its findings](add_findings), and lists what the last phase would break.
+//! 3. The phases [`expand`], [`constrain`], swap and contract. The others change no schema here.
+//! 4. A rollback undoes the steps of a phase in reverse.
+//! 5. If the app changes its schema meanwhile, repairs bring the migration's objects up to date.
 
 use super::{
-    Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated,
-    key_default, late, logical, mapping, names, partitions, recreated, references, repairs, server,
+    Dialect, Postgres, breakages, checks, contract, counters, dependents, domains, expected,
+    generated, late, logical, mapping, names, partitions, recreated, references, repairs, server,
     settle, steps, view_schema, wrapping,
 };
 use crate::engine::adopting::Adopting;
@@ -12,86 +17,26 @@ use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Fitting, Method};
 use crate::engine::reader::{Answer, Dependents, Loss};
 use crate::engine::{Step, Work, lookup, programs};
-use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Repair};
+use crate::schema::{Breakage, Finding, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
-use crate::{Error, Phase, plural};
+use crate::{Error, Phase};
 
 pub(super) struct NewIds;
 
 impl Method for NewIds {
-    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let table = &plan.root().name;
-        let key = &plan.key().column.name;
-        let mut all = vec![prepared_star()];
-        all.extend(racing_upserts(plan));
+    // ---- 1 and 2: the plan ---------------------------------------------------------
 
-        let what = format!(
-            "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
-             (error 42803), as Django's annotate() with an aggregate does: list all selected \
-             columns in GROUP BY"
-        );
-        all.push(Breakage { name: "group-by-key", from: Phase::Swapped, what });
-
-        if plan.key().column.is_counted() {
-            let what = if key_default::keeps_lastval(plan) {
-                format!("currval() no longer gives the id of a new row of {table}: use RETURNING")
-            } else {
-                format!(
-                    "lastval() and currval() no longer give the id of a new row of {table}, and \
-                     lastval() may give another number without an error: use RETURNING"
-                )
-            };
-            all.push(Breakage { name: "last-value", from: Phase::Contracted, what });
-
-            let what = format!(
-                "an app that calls the sequence of {table} itself fails, as with Hibernate's \
-                 GenerationType.SEQUENCE: in the next version, leave the key to the database"
-            );
-            all.push(Breakage { name: "own-sequence", from: Phase::Contracted, what });
-        }
-        all
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(read_facts(session, plan))
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
-            plan.findings.extend(late::findings(plan));
-            server::inspect(session, plan).await?;
-            server::find_unenforced(plan);
-            logical::inspect(session, plan).await?;
-            generated::inspect(session, plan).await?;
-            checks::warn_of_violations(session, plan).await?;
-            domains::inspect(session, plan).await?;
-
-            // The remaining findings need the properties that a refresh records.
-            Self.refresh(session, plan).await?;
-            partitions::inspect(plan);
-
-            // `Planned` yields the advice for dropping the old columns, and `Contracted` that for
-            // the rename afterwards. The plan shows both.
-            for phase in [Phase::Planned, Phase::Contracted] {
-                plan.findings.extend(logical::subscriber_steps(plan, phase).map(Finding::care));
-            }
-            Ok(())
+            // The facts come first, because the findings about partitions and subscribers need them.
+            read_facts(session, plan).await?;
+            add_findings(session, plan).await
         })
-    }
-
-    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
-        Box::pin(async {
-            partitions::refresh(session, plan).await?;
-            references::refresh(session, plan).await?;
-            logical::refresh(session, plan).await?;
-            recreated::refresh(session, plan).await?;
-            checks::refresh(session, plan).await?;
-            settle::refresh(session, plan).await?;
-            wrapping::refresh(session, plan).await?;
-            view_schema::refresh(session, plan).await?;
-            generated::refresh(session, plan).await
-        })
-    }
-
-    fn losses<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
-        Box::pin(dependents::losses(session, plan))
     }
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
@@ -103,37 +48,75 @@ impl Method for NewIds {
         })
     }
 
-    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        Ok(match to {
-            Phase::Expanded => {
-                let steps = steps::expand(plan, lanes)?.into_iter();
-                steps.chain(wrapping::allow_negative_ids(plan)).collect()
-            }
-            Phase::Constrained => {
-                let steps = steps::constrain(plan, lanes)?.into_iter();
-                steps.chain(recreated::extend_triggers(plan)).collect()
-            }
+    fn losses<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(dependents::losses(session, plan))
+    }
 
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        breakages::all(plan)
+    }
+
+    fn subscriber_steps(&self, plan: &Plan, phase: Phase) -> Option<String> {
+        logical::subscriber_steps(plan, phase)
+    }
+
+    // ---- 3 and 4: the phases -------------------------------------------------------
+
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        match to {
+            Phase::Expanded => expand(plan, lanes),
+            Phase::Constrained => constrain(plan, lanes),
             // If the old key stays, the migration ends here, so the backfill's index goes now.
-            Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
-            Phase::Swapped => steps::swap(plan, lanes)?,
-            Phase::Contracted => contract::contract(plan, lanes)?,
-            _ => Vec::new(),
-        })
+            Phase::ReadingNew if plan.keep_key => Ok(steps::drop_order_index(plan)),
+            Phase::Swapped => steps::swap(plan, lanes),
+            Phase::Contracted => contract::contract(plan, lanes),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    /// Copies the pairs of ids into the mapping, which the last phase then only has to complete.
+    fn prepare_end(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(mapping::prepare(plan))
     }
 
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        Ok(match from {
-            Phase::Expanded => steps::undo_expand(plan),
-            Phase::Constrained => {
-                let first = recreated::restore_triggers(plan).into_iter();
-                first.chain(steps::undo_constrain(plan, lanes)?).collect()
-            }
-            Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
-            Phase::Swapped => steps::swap_back(plan, lanes)?,
-            Phase::OldWritesStopped => vec![mapping::discard(plan)],
-            _ => Vec::new(),
-        })
+        match from {
+            // A last phase that has not followed `prepare_end` leaves a mapping, which would go stale.
+            Phase::OldWritesStopped => Ok(vec![mapping::discard(plan)]),
+            Phase::Swapped => steps::swap_back(plan, lanes),
+            Phase::ReadingNew if plan.keep_key => Ok(steps::create_order_index(plan)),
+            Phase::Constrained => undo_constrain(plan, lanes),
+            Phase::Expanded => Ok(steps::undo_expand(plan)),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    // ---- 5: the repairs ------------------------------------------------------------
+
+    fn expected_triggers(&self, plan: &Plan, phases: [Phase; 2]) -> Vec<Expected> {
+        expected::of_new_ids(plan, phases.map(Stage::of))
+    }
+
+    fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(vec![contract::restore_triggers(plan, lanes)?])
+    }
+
+    /// Only new ids can be missing, so the phase does not matter: once the new id is the primary
+    /// key, the server lets no row lack either id.
+    fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
+        let root = Postgres.table(plan, ROOT);
+        let new = Postgres.quote(&plan.key().new);
+        let next = names::next_function(plan);
+        let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
+        Ok(vec![Step::online(COMPLETING_KEYS, sql).on([ROOT]).doing(Work::Read)])
+    }
+
+    fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
+        repairs::steps(plan, repair)
+    }
+
+    fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
+        Some(&Self)
     }
 
     fn fit(&self, plan: &Plan, fitting: Fitting, _: Phase) -> Result<Vec<Step>, Error> {
@@ -151,80 +134,72 @@ impl Method for NewIds {
             }
         })
     }
-
-    fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
-        repairs::steps(plan, repair)
-    }
-
-    fn expected_triggers(&self, plan: &Plan, phases: [Phase; 2]) -> Vec<Expected> {
-        expected::of_new_ids(plan, phases.map(Stage::of))
-    }
-
-    /// Only new ids can be missing, so the phase does not matter: once the new id is the primary
-    /// key, the server lets no row lack either id.
-    fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
-        let root = Postgres.table(plan, ROOT);
-        let new = Postgres.quote(&plan.key().new);
-        let next = names::next_function(plan);
-        let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
-        Ok(vec![Step::online(COMPLETING_KEYS, sql).on([ROOT]).doing(Work::Read)])
-    }
-
-    fn subscriber_steps(&self, plan: &Plan, phase: Phase) -> Option<String> {
-        logical::subscriber_steps(plan, phase)
-    }
-
-    fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
-        Some(&Self)
-    }
-
-    fn prepare_end(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
-        Ok(mapping::prepare(plan))
-    }
-
-    fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        Ok(vec![contract::restore_triggers(plan, lanes)?])
-    }
 }
 
-/// Returns the warning about concurrent upserts, if a unique index includes a reference.
+/// Records in the plan what may change while a migration runs.
 ///
-/// ON CONFLICT handles a conflict only in the indexes on the columns that it names. Suppose that it
-/// names the old column, and two statements insert the same values at once. The twin on the new
-/// column can then refuse the second statement, and vice versa. Only a lock on every write would
-/// prevent that.
-fn racing_upserts(plan: &Plan) -> Option<Breakage> {
-    let has_reference = |index: &&Index| {
-        let mut references =
-            plan.carriers.iter().skip(1).filter(|carrier| carrier.table == index.table);
-        // A variant is an index that another migration has added.
-        index.unique
-            && !plan.is_variant(index)
-            && references.any(|carrier| index.columns.contains(&carrier.column.name))
-    };
-    let names: Vec<_> =
-        plan.indexes.iter().filter(has_reference).map(|index| &*index.name).collect();
+/// Each call reads the database and sets fields of its own, so none depends on another.
+async fn read_facts(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    // The tables: their partitions, their foreign keys that are NOT VALID, and their replication.
+    partitions::refresh(session, plan).await?;
+    references::refresh(session, plan).await?;
+    logical::refresh(session, plan).await?;
 
-    let others = match names.len() {
-        0 => return None,
-        1 => String::new(),
-        count => format!(" or {}", plural::counted_as(count - 1, "other index", "other indexes")),
-    };
-    let what = format!(
-        "if two `INSERT … ON CONFLICT` write the same values of {}{others} at once, one can fail on \
-         the index's twin (error 23505): retry it",
-        names[0]
-    );
-    Some(Breakage { name: "racing-upserts", from: Phase::Constrained, what })
+    // What the last phase moves to the new columns: the app's views, triggers and checks.
+    recreated::refresh(session, plan).await?;
+    checks::refresh(session, plan).await?;
+
+    // What our triggers rely on: the keys by which they find a row, the sequence of the old ids, the
+    // views through which an app writes, and the inputs of a generated creation time.
+    settle::refresh(session, plan).await?;
+    wrapping::refresh(session, plan).await?;
+    view_schema::refresh(session, plan).await?;
+    generated::refresh(session, plan).await
 }
 
-/// Returns the warning that a prepared `SELECT *` fails once its table has a new column.
-pub(super) fn prepared_star() -> Breakage {
-    Breakage {
-        name: "prepared-star",
-        from: Phase::Expanded,
-        what: "a prepared `SELECT *` of these tables fails until it is prepared again \
-               (error 0A000): name the columns, or reconnect"
-            .into(),
+/// Adds the findings of a new plan. Their order here is only the order in which they are listed.
+async fn add_findings(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    // Foreign keys that let a row be written before the row that it refers to.
+    plan.findings.extend(late::findings(plan));
+    server::find_unenforced(plan);
+
+    // What would make a step fail: missing privileges, replication, and generated columns.
+    server::inspect(session, plan).await?;
+    logical::inspect(session, plan).await?;
+    generated::inspect(session, plan).await?;
+
+    // What would refuse or slow down the writes of the backfill and the triggers: violated checks,
+    // domains, and partitions without an index on the key.
+    checks::warn_of_violations(session, plan).await?;
+    domains::inspect(session, plan).await?;
+    partitions::inspect(plan);
+
+    // What subscribers must do. `Planned` yields the advice for dropping the old columns, and
+    // `Contracted` that for the rename afterwards.
+    for phase in [Phase::Planned, Phase::Contracted] {
+        plan.findings.extend(logical::subscriber_steps(plan, phase).map(Finding::care));
     }
+    Ok(())
+}
+
+/// Adds the new columns and their triggers. Every row needs an old id until the last phase, so a narrow
+/// sequence also gets the negative numbers.
+fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+    let mut all = steps::expand(plan, lanes)?;
+    all.extend(wrapping::allow_negative_ids(plan));
+    Ok(all)
+}
+
+/// Adds the twins of indexes and foreign keys, and lets the app's triggers fire for the new columns.
+/// That cannot happen earlier, because the backfill would fire those triggers.
+fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+    let mut all = steps::constrain(plan, lanes)?;
+    all.extend(recreated::extend_triggers(plan));
+    Ok(all)
+}
+
+fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+    let mut all = Vec::from_iter(recreated::restore_triggers(plan));
+    all.extend(steps::undo_constrain(plan, lanes)?);
+    Ok(all)
 }

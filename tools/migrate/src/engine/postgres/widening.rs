@@ -6,12 +6,12 @@
 //! **Invariant:** no statement of that transaction reads the rows, except in a partition that
 //! has just arrived.
 
+use super::breakages::prepared_star;
 use super::constraints::{
     allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,
 };
 use super::indexes::{analyze, copy_index_settings, create_index, drop_index, take_over_name};
 use super::names::{column_block, create_function, function_name, trigger_name};
-use super::new_ids::prepared_star;
 use super::partition_indexes::{
     create_key_pieces, drop_key_pieces, partitioned_primaries, replace_key, swap_index_names,
 };

@@ -63,7 +63,7 @@ pub(crate) use storage_classes::{ChangedValues, StorageClasses};
 
 use table_copies::TableCopies;
 
-use crate::schema::{Plan, Question, Repair};
+use crate::schema::{Goal, Plan, Question, Repair};
 use crate::session::{Engine, Session};
 use crate::{Error, Phase};
 
@@ -71,9 +71,10 @@ impl Plan {
     /// Returns the code for this plan's kind of migration on its engine.
     pub(crate) fn method(&self) -> &'static dyn Method {
         let sql = dialect(self.engine);
-        match sql.wider_key() {
-            Some(wider_key) if self.widens() => wider_key,
-            _ => sql.new_ids(),
+        match self.goal() {
+            Goal::NewIds => sql.new_ids(),
+            // The survey refuses a widening on an engine that has none.
+            Goal::Widening => sql.wider_key().unwrap_or(sql.new_ids()),
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     for (name, all_clear, advice) in [
         (DEPENDENTS, "no object has to be dropped", "change or drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
-        (READERS, plan.goal().no_readers, plan.goal().reader_advice),
+        (READERS, plan.wording().no_readers, plan.wording().reader_advice),
     ] {
         let objects = found.iter().filter(|(kind, _)| kind == name);
         let names: Vec<_> = objects.map(|(_, what)| what.clone()).collect();
@@ -158,7 +158,7 @@ pub(super) async fn no_unlinked_references(
         found.push(format!(
             "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
             columns = columns.join(", "),
-            harm = plan.goal().unlinked_harm
+            harm = plan.wording().unlinked_harm
         ));
     }
     found.extend(survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?);

@@ -6,7 +6,7 @@ use crate::check::{
     CONVERSION, Check, DUPLICATES, LOST, MISSING, OVERLAP, REFERENCES, STORAGE, UNLINKED,
 };
 use crate::engine::{Mismatch, and_refers, dialect};
-use crate::schema::{Carrier, KEY, Plan, ROOT};
+use crate::schema::{Carrier, Goal, KEY, Plan, ROOT};
 use crate::session::Session;
 use crate::store::MigrationState;
 use crate::{Error, Phase, plural, survey, verify};
@@ -166,7 +166,7 @@ async fn ids_agree(
     let counts = verify::compare_reference(session, plan, number).await?;
     let mismatched = counts.mismatched();
 
-    let [one, many, fault] = plan.goal().mismatch;
+    let [one, many, fault] = plan.wording().mismatch;
     let count = plural::counted_as(mismatched, one, many);
     let has = plural::form(mismatched, "has", "have");
     let found = format!("{count} of {} {has} {fault}", counts.column);
@@ -197,9 +197,11 @@ fn advice_in_last_phase(plan: &Plan, carrier: &Carrier) -> String {
 /// Returns the advice to append to a message about rows whose two ids disagree.
 pub(crate) fn advice_on_mismatch(plan: &Plan) -> String {
     let adopt = schema::adopt_command(plan);
-    match plan.widens() {
-        true => format!(": repair that with {adopt}"),
-        false => format!(": if clients have bypassed the triggers, repair that with {adopt}"),
+    match plan.goal() {
+        Goal::NewIds => {
+            format!(": if clients have bypassed the triggers, repair that with {adopt}")
+        }
+        Goal::Widening => format!(": repair that with {adopt}"),
     }
 }
 

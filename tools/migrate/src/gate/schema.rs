@@ -208,7 +208,7 @@ fn advice(state: &MigrationState, difference: &Difference) -> Option<String> {
         _ if blocks_rollback => "undo it until the migration has ended".into(),
         Remedy::Adopt if only_changes_index => Difference::REBUILD_TWINS.into(),
         _ => {
-            format!("undo it until the migration has ended, or {}", plan.goal().starting_again)
+            format!("undo it until the migration has ended, or {}", plan.wording().starting_again)
         }
     })
 }

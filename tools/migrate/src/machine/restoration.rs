@@ -9,7 +9,7 @@
 use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
-use crate::schema::{Carrier, Catalog, Edit, KEY, Plan, Repairs};
+use crate::schema::{Carrier, Catalog, Edit, Goal, KEY, Plan, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy, has_backfilled_ids};
 use crate::{Error, Phase, backfill, gate, plural, runner};
@@ -75,11 +75,12 @@ impl Migration {
         }
 
         gate::enforce_without_accept_hint("adopted", &[check], &self.options)?;
-        if plan.widens() {
-            self.begin_restoring(plan, &repairs).await?;
-            self.restore_widening().await?;
-        } else {
-            self.restore_at_once(plan, &catalog, &repairs).await?;
+        match plan.goal() {
+            Goal::NewIds => self.restore_at_once(plan, &catalog, &repairs).await?,
+            Goal::Widening => {
+                self.begin_restoring(plan, &repairs).await?;
+                self.restore_widening().await?;
+            }
         }
 
         let restored = fixable.iter().filter(|difference| difference.remedy == Remedy::Restore);
@@ -252,7 +253,10 @@ impl Migration {
         let mut doubts = Vec::new();
         // Only columns whose new ids are copied can disagree with their source. These are the
         // references, and in a widening also the key.
-        let copying = if plan.widens() { &plan.carriers[..] } else { &plan.carriers[KEY + 1..] };
+        let copying = match plan.goal() {
+            Goal::NewIds => &plan.carriers[KEY + 1..],
+            Goal::Widening => &plan.carriers[..],
+        };
 
         for carrier in copying {
             let mismatch = Mismatch::of(&plan, carrier);
@@ -361,7 +365,7 @@ pub(super) fn flag_unplanned_rows(plan: &mut Plan, phase: Phase, repairs: &Repai
 fn cannot_extend_plan(plan: &Plan, advice_of_gate: Option<String>) -> Error {
     // Prefer the gate's advice, which may name a rollback that keeps the new ids.
     let advice = advice_of_gate
-        .unwrap_or_else(|| format!("undo the change, or {}", plan.goal().starting_again));
+        .unwrap_or_else(|| format!("undo the change, or {}", plan.wording().starting_again));
     Error::Schema(format!(
         "{} cannot adopt changes, because it is a widening or runs on SQLite: {advice}",
         plan.name

@@ -2,7 +2,7 @@
 //! are missing, and for foreign keys that the migration cannot move.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, FoundIndex, FoundReference, Plan, Reference, Table};
+use super::{Catalog, Fingerprint, FoundIndex, FoundReference, Goal, Plan, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
 
@@ -101,7 +101,10 @@ pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String>
             "{name} of the partitioned table {table} refers to old ids, but {why}: drop this foreign key \
              before the phase {phase}",
             table = full_name(&catalog.tables[*table]),
-            phase = if plan.widens() { Phase::Contracted } else { Phase::Swapped }
+            phase = match plan.goal() {
+                Goal::NewIds => Phase::Swapped,
+                Goal::Widening => Phase::Contracted,
+            }
         )
     };
     found.map(describe).collect()

@@ -1,14 +1,43 @@
 //! The engine-independent differences between the two kinds of migration: their phases, and the
 //! wording of their messages.
-//!
-//! One kind gives the rows new ids. The other, a *widening*, keeps the ids and makes their columns
-//! 64 bits wide.
 
 use crate::Phase;
 
-/// The phases and the advice of one kind of migration.
-pub(crate) struct Goal {
-    pub(super) phases: &'static [Phase],
+/// What a migration is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// The rows get new ids.
+    NewIds,
+    /// The ids stay, and their columns become 64 bits wide.
+    Widening,
+}
+
+impl Goal {
+    pub(super) fn phases(self) -> &'static [Phase] {
+        match self {
+            Self::NewIds => &Phase::ALL,
+            // A widening has none of the phases that concern apps.
+            Self::Widening => &[
+                Phase::Planned,
+                Phase::Expanded,
+                Phase::Backfilling,
+                Phase::Backfilled,
+                Phase::Constrained,
+                Phase::Contracted,
+            ],
+        }
+    }
+
+    pub(super) fn wording(self) -> &'static Wording {
+        match self {
+            Self::NewIds => &NEW_IDS,
+            Self::Widening => &WIDENING,
+        }
+    }
+}
+
+/// The parts of messages that depend on the goal.
+pub(crate) struct Wording {
     /// What is wrong with a program that the check `readers` names.
     pub(crate) reader_fault: &'static str,
     pub(crate) reader_advice: &'static str,
@@ -26,8 +55,7 @@ pub(crate) struct Goal {
     pub(crate) running_out: &'static str,
 }
 
-pub(super) static NEW_IDS: Goal = Goal {
-    phases: &Phase::ALL,
+static NEW_IDS: Wording = Wording {
     reader_fault: "uses old ids",
     reader_advice: "change it to use new ids",
     no_readers: "no view, trigger or routine uses old ids",
@@ -40,15 +68,7 @@ pub(super) static NEW_IDS: Goal = Goal {
     running_out: "inserts fail when it runs out, even those that have a new id",
 };
 
-pub(super) static WIDER_KEY: Goal = Goal {
-    phases: &[
-        Phase::Planned,
-        Phase::Expanded,
-        Phase::Backfilling,
-        Phase::Backfilled,
-        Phase::Constrained,
-        Phase::Contracted,
-    ],
+static WIDENING: Wording = Wording {
     reader_fault: "may break with the wide columns",
     reader_advice: "make it use bigint for ids and name its columns; an integer that holds no id is harmless",
     no_readers: "no trigger, routine or counter was found to rely on the narrow columns",

@@ -8,7 +8,7 @@ use std::time::Duration;
 use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
-use super::goal::{Goal, NEW_IDS, WIDER_KEY};
+use super::goal::{Goal, Wording};
 use super::mariadb::MariaDbDetails;
 use super::postgres::PostgresDetails;
 use super::sqlite::SqliteDetails;
@@ -151,7 +151,7 @@ impl Plan {
     /// Whether the migration keeps the ids and only widens their columns: see [`Target::bigint`].
     #[must_use]
     pub fn widens(&self) -> bool {
-        self.target == Target::bigint()
+        self.goal() == Goal::Widening
     }
 
     /// The phases of this migration, in order. A widening has none of the phases that concern apps.
@@ -159,7 +159,7 @@ impl Plan {
     /// `reading-new`, in which the app writes both ids.
     pub fn phases(&self) -> impl Iterator<Item = Phase> {
         let last = if self.keep_key { Phase::ReadingNew } else { Phase::Contracted };
-        self.goal().phases.iter().copied().filter(move |phase| *phase <= last)
+        self.goal().phases().iter().copied().filter(move |phase| *phase <= last)
     }
 
     /// Returns the fence for a backfill whose times end at `latest`.
@@ -180,9 +180,14 @@ impl Plan {
         self.phases().any(|own| own == phase)
     }
 
-    /// The phases and the wording of messages for this kind of migration.
-    pub(crate) fn goal(&self) -> &'static Goal {
-        if self.widens() { &WIDER_KEY } else { &NEW_IDS }
+    /// Match on this wherever each goal has code of its own. [`widens`](Self::widens) is for the code
+    /// that one goal skips.
+    pub(crate) fn goal(&self) -> Goal {
+        if self.target == Target::bigint() { Goal::Widening } else { Goal::NewIds }
+    }
+
+    pub(crate) fn wording(&self) -> &'static Wording {
+        self.goal().wording()
     }
 
     /// The migrated table.

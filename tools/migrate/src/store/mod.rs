@@ -134,7 +134,7 @@ impl MigrationState {
         match self.phase < Phase::Swapped {
             true => format!(
                 "{advice}; without a backup, create it empty, and {}",
-                self.plan.goal().starting_again
+                self.plan.wording().starting_again
             ),
             false => advice.into(),
         }

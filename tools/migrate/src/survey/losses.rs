@@ -325,8 +325,8 @@ pub(super) async fn add_dependent_findings(
             // What remains only reads the old columns, and does not prevent dropping them.
             _ => Finding::care(format!(
                 "{what} {fault}: {advice} before the last phase",
-                fault = plan.goal().reader_fault,
-                advice = plan.goal().reader_advice
+                fault = plan.wording().reader_fault,
+                advice = plan.wording().reader_advice
             )),
         };
         plan.findings.push(finding);

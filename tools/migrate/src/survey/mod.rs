@@ -54,7 +54,7 @@ use rows::count_and_check_rows;
 use crate::Error;
 use crate::check::{DEPENDENTS, ZONE};
 use crate::engine::{column_counts, lookup};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
+use crate::schema::{Catalog, Column, Finding, Goal, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
 
@@ -175,13 +175,14 @@ pub async fn survey_with(
     if let Some(name) = &wish.zone {
         zone::declare(session, &mut plan, name).await?;
     }
-    if plan.widens() {
-        widening::check(session, &plan, wish).await?;
-    } else {
-        let columns: Vec<_> = catalog.columns_of(root).collect();
-        let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
-        plan.order = order;
-        time_column_findings.extend(findings);
+    match plan.goal() {
+        Goal::NewIds => {
+            let columns: Vec<_> = catalog.columns_of(root).collect();
+            let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
+            plan.order = order;
+            time_column_findings.extend(findings);
+        }
+        Goal::Widening => widening::check(session, &plan, wish).await?,
     }
     zone::check_applies(&plan)?;
     if let Some(question) = zone::question(session, &plan).await? {

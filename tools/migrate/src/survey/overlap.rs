@@ -93,7 +93,7 @@ pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<C
         rows = plural::rows(count),
         table = plan.root().name,
         have = plural::form(count, "has", "have"),
-        start_again = plan.goal().starting_again
+        start_again = plan.wording().starting_again
     );
     let question = Question::new(OVERLAP, Object::Migration, found);
     Ok(Some(Check { open: plan.is_answered(&question), ..question.into_check() }))

@@ -161,7 +161,7 @@ pub(super) async fn numbers_left(
         "inserts fail if it runs out before the phase swapped; from then on, a row that is \
          written with its new id gets a negative old id"
     } else {
-        plan.goal().running_out
+        plan.wording().running_out
     };
     let left = i64::try_from((greatest - last).max(0)).unwrap_or(i64::MAX);
     let left = plural::counted_as(left, "number", "numbers");

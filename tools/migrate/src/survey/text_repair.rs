@@ -218,7 +218,7 @@ async fn check_ids_are_distinct(
         "{id} occurs twice among the old and the new ids of {root}, so a repair cannot tell which \
          row it means; before the last phase, you can {start_again}",
         root = repair.plan.root().name,
-        start_again = repair.plan.goal().starting_again
+        start_again = repair.plan.wording().starting_again
     )))
 }
 

@@ -97,7 +97,7 @@ pub(super) async fn find(
 
 /// Words the question about one column, or about several that have the same name and advice.
 fn question(plan: &Plan, group: &[Suspect]) -> String {
-    let harm = plan.goal().unlinked_harm;
+    let harm = plan.wording().unlinked_harm;
     let root = &plan.root().name;
     let facts =
         Vec::from_iter(group.iter().map(|suspect| format!("{} {}", suspect.name, suspect.why)));
@@ -508,7 +508,7 @@ impl Candidate<'_> {
     fn advice_if_undeclarable(self, is_polymorphic: bool, sample: &Sample) -> Option<String> {
         let Self { plan, column, .. } = self;
         if !self.holds_one_id(sample) {
-            return Some(plan.goal().list_advice.into());
+            return Some(plan.wording().list_advice.into());
         }
         if !self.catalog.tables.contains(self.table) {
             return Some(

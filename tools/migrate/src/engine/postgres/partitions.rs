@@ -8,7 +8,7 @@ use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
-use crate::schema::{Finding, Plan, ROOT};
+use crate::schema::{Finding, Goal, Plan, ROOT};
 use crate::session::Session;
 
 /// Returns a subquery that lists a table or an index, and its partitions of all levels. `name` is
@@ -90,9 +90,9 @@ pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
         };
         let old = Postgres.quote(&carrier.column.name);
         let new = Postgres.quote(&carrier.new);
-        let lacks = match plan.widens() {
-            true => format!("{new} IS DISTINCT FROM {old}"),
-            false => format!("{new} IS NULL AND {old} IS NOT NULL"),
+        let lacks = match plan.goal() {
+            Goal::NewIds => format!("{new} IS NULL AND {old} IS NOT NULL"),
+            Goal::Widening => format!("{new} IS DISTINCT FROM {old}"),
         };
 
         let code = fill(

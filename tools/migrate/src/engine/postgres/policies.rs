@@ -13,7 +13,7 @@ use crate::engine::SAFEGUARD;
 use crate::engine::reader::Dependents;
 use crate::engine::tokens::{Token, tokens_of};
 use crate::engine::viewing::Hazard;
-use crate::schema::{Carrier, Plan, ROOT};
+use crate::schema::{Carrier, Goal, Plan, ROOT};
 use crate::session::Session;
 
 /// A policy that uses an old column.
@@ -48,9 +48,9 @@ impl Policy {
 
 /// Describes each policy that uses an old column, with the statement that moves it to the new one.
 pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
-    let condition = match plan.widens() {
-        true => "",
-        false => ", once every value that it compares with an id is a new id",
+    let condition = match plan.goal() {
+        Goal::NewIds => ", once every value that it compares with an id is a new id",
+        Goal::Widening => "",
     };
     let describe = |policy: Policy| {
         let statement = policy.statement(|_, new| new.into());

@@ -15,7 +15,7 @@ use crate::engine::expected::Expected;
 use crate::engine::reader::Dependents;
 use crate::engine::{RECREATED, SAFEGUARD, Step, programs};
 use crate::schema::postgres::Recreated;
-use crate::schema::{Carrier, Column, Kind, Plan};
+use crate::schema::{Carrier, Column, Goal, Kind, Plan};
 use crate::session::Session;
 
 /// Lists the objects. Each comes after those that it needs.
@@ -52,10 +52,13 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dep
                      recreates it with its indexes, and refresh it afterwards"
                 ),
             ),
-            None if plan.widens() => {
-                (RECREATED.into(), format!("the last phase recreates {what} on the wide columns"))
+            None => {
+                let columns = match plan.goal() {
+                    Goal::NewIds => "the new ids",
+                    Goal::Widening => "the wide columns",
+                };
+                (RECREATED.into(), format!("the last phase recreates {what} on {columns}"))
             }
-            None => (RECREATED.into(), format!("the last phase recreates {what} on the new ids")),
         });
 
         // The operator need not act on a warning that the phase `constrained` resolves.
@@ -93,9 +96,9 @@ async fn readers_of_views(
     if of_views.carriers.is_empty() {
         return Ok(Vec::new());
     }
-    match plan.widens() {
-        true => programs::narrow_readers(session, &of_views, &[]).await,
-        false => programs::readers(session, &of_views, &[]).await,
+    match plan.goal() {
+        Goal::NewIds => programs::readers(session, &of_views, &[]).await,
+        Goal::Widening => programs::narrow_readers(session, &of_views, &[]).await,
     }
 }
 
@@ -119,7 +122,10 @@ pub(super) fn lock_and_recreate_around(plan: &Plan, needed: &[Expected], mut ste
     }
 
     // The objects' SQL names the old columns. In a widening, the new ones have those names by now.
-    let borrowing_old_names = if plan.widens() { &[][..] } else { &plan.carriers };
+    let borrowing_old_names = match plan.goal() {
+        Goal::NewIds => &plan.carriers,
+        Goal::Widening => &[][..],
+    };
     for carrier in borrowing_old_names {
         sql.push(Postgres.rename_statement(plan, carrier));
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Catalog, Column, FoundReference, Reference, Table, TableId};
+use super::{Catalog, Column, FoundReference, Oddity, Reference, Table, TableId};
 
 /// A snapshot of the schema of a plan's tables.
 ///
@@ -32,7 +32,8 @@ impl Fingerprint {
 
         for index in catalog.indexes.iter().filter(|index| planned(index.table)) {
             let unique = if index.unique { "unique " } else { "" };
-            let odd = index.odd.map(|odd| format!(" and {odd}")).unwrap_or_default();
+            let odd =
+                index.odd.map(|odd| format!(" and {}", oddity_definition(odd))).unwrap_or_default();
             let columns = index.columns.join(", ");
             let fact = index_fact(&index.name, table(index.table));
             facts.insert(fact, format!("{unique}({columns}){odd}"));
@@ -134,6 +135,17 @@ fn reference_definition(
     let to_columns = to_columns.join(", ");
     let cleared: String = cleared.iter().map(|column| format!(" of {column}")).collect();
     format!("({columns}) to {table} ({to_columns}){clauses}{cleared}", table = full_name(to))
+}
+
+fn oddity_definition(oddity: Oddity) -> &'static str {
+    match oddity {
+        Oddity::Exclusion => "is of an exclusion constraint",
+        Oddity::Partial => "covers some rows only",
+        Oddity::Expression => "is of an expression",
+        Oddity::Covering => "includes further columns",
+        Oddity::Prefix => "is of parts of columns",
+        Oddity::NotBTree => "is no B-tree",
+    }
 }
 
 fn column_definition(column: &Column) -> String {

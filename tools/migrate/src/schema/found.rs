@@ -4,6 +4,7 @@
 //! which cannot index a plan, and `numbering.rs` converts them to the plan's types.
 
 use std::collections::HashMap;
+use std::fmt;
 use std::ops;
 
 use super::{Made, Table};
@@ -87,8 +88,7 @@ pub(crate) struct FoundIndex {
     pub(crate) constraint: bool,
     /// What is special about this index, for example that it is partial. `None` for an index that
     /// is a plain list of columns.
-    // Stored text: part of a plan's fingerprint, which the `schema` check compares.
-    pub(crate) odd: Option<&'static str>,
+    pub(crate) odd: Option<Oddity>,
     /// How many of the index's leading columns together form a unique key. For example, this is 2
     /// for a unique index on `(a, b) INCLUDE (c)`. It is 0 if the index is not unique, is partial,
     /// or contains an expression. The columns may be nullable.
@@ -96,6 +96,31 @@ pub(crate) struct FoundIndex {
     /// The part of the index's SQL that follows the table name. Set only if that SQL is more than a
     /// list of columns, and can be reused for the index on the new ids.
     pub(crate) shape: Option<String>,
+}
+
+/// What makes an index more than a plain list of columns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Oddity {
+    Exclusion,
+    Partial,
+    Expression,
+    Covering,
+    Prefix,
+    NotBTree,
+}
+
+/// Writes the words that follow the index's name in a message.
+impl fmt::Display for Oddity {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::Exclusion => "belongs to an exclusion constraint",
+            Self::Partial => "is a partial index",
+            Self::Expression => "is an expression index",
+            Self::Covering => "has INCLUDE columns",
+            Self::Prefix => "covers only a prefix of a column",
+            Self::NotBTree => "is not a B-tree",
+        })
+    }
 }
 
 /// A foreign key, as it was read. The fields are those of a [`Reference`](super::Reference).

@@ -95,7 +95,7 @@ pub(crate) use example::example;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
 pub(crate) use fingerprint::{column_fact, full_name, index_fact, reference_fact};
-pub(crate) use found::{FoundDefinition, FoundIndex, FoundReference, FoundTables, TableId};
+pub(crate) use found::{FoundDefinition, FoundIndex, FoundReference, FoundTables, Oddity, TableId};
 pub(crate) use goal::Goal;
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, KEY, LONGEST_SUFFIX, ROOT, suffixed};

@@ -9,7 +9,7 @@ use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{Fate, Loss, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::object::Object;
 use crate::schema::{
-    Carrier, Catalog, Column, Finding, FoundIndex, Index, KEY, Made, Plan, Question, ROOT,
+    Carrier, Catalog, Column, Finding, FoundIndex, Index, KEY, Made, Oddity, Plan, Question, ROOT,
     Reference, TableId,
 };
 use crate::session::Session;
@@ -167,12 +167,11 @@ fn advice_on_default(column: &Column) -> &'static str {
 pub(super) fn uncopyable_index_finding(
     plan: &Plan,
     index: &Index,
-    odd: &str,
+    odd: Oddity,
     twin: Option<Twin>,
 ) -> Finding {
     let name = &index.name;
     let table = &plan.tables[index.table].name;
-    let odd = in_plain_words(odd);
     let draft = draft(plan, index, twin);
 
     let enforces_rule = index.unique || index.constraint;
@@ -264,21 +263,7 @@ fn enforces_rule(catalog: &Catalog, index: &FoundIndex) -> bool {
 /// Whether an index compares nothing but the values of its columns. Such an index cannot replace one
 /// with an expression or a condition.
 fn is_plain(index: &FoundIndex) -> bool {
-    index.unique_by > 0 || index.odd == Some("is of parts of columns")
-}
-
-/// Translates `FoundIndex::odd` into the usual database terms, for a message. The strings in that
-/// field cannot be changed, because stored plans contain them.
-fn in_plain_words(odd: &str) -> &str {
-    match odd {
-        "covers some rows only" => "is a partial index",
-        "is of an expression" => "is an expression index",
-        "is of an exclusion constraint" => "belongs to an exclusion constraint",
-        "includes further columns" => "has INCLUDE columns",
-        "is of parts of columns" => "covers only a prefix of a column",
-        "is no B-tree" => "is not a B-tree",
-        other => other,
-    }
+    index.unique_by > 0 || index.odd == Some(Oddity::Prefix)
 }
 
 /// Returns the finding for a unique index with an operator class or a collation. Its copy on the

@@ -1,8 +1,4 @@
 //! Reads the schema from the information schema.
-//!
-//! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
-//! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
-//! compare them with a fresh catalog.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +9,7 @@ use super::{Dialect, MariaDb};
 use crate::Error;
 use crate::check::OUTSIDE;
 use crate::schema::{
-    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Table, TableId,
+    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Oddity, Table, TableId,
     UnsupportedFeature,
 };
 use crate::session::Session;
@@ -105,13 +101,13 @@ struct IndexRow {
 
 impl IndexRow {
     /// What keeps the index from being copied to the new ids: see [`FoundIndex::odd`].
-    fn unsupported_feature(&self) -> Option<&'static str> {
+    fn unsupported_feature(&self) -> Option<Oddity> {
         if self.has_expression {
-            Some("is of an expression")
+            Some(Oddity::Expression)
         } else if self.has_other_type {
-            Some("is no B-tree")
+            Some(Oddity::NotBTree)
         } else if self.has_prefix {
-            Some("is of parts of columns")
+            Some(Oddity::Prefix)
         } else {
             None
         }

@@ -1,10 +1,6 @@
 //! Reads the schema from PostgreSQL's catalog.
 //!
 //! The queries skip the server's own tables, whose object ids are below 16384.
-//!
-//! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
-//! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
-//! compare them with a fresh catalog.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +11,7 @@ use crate::Error;
 use crate::check::{DEPENDENTS, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
 use crate::schema::{
-    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Table, TableId,
+    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Oddity, Table, TableId,
     UnsupportedFeature,
 };
 use crate::session::Session;
@@ -362,11 +358,11 @@ async fn read_indexes(
 
         let odd = match row.special_kind.as_deref() {
             None => None,
-            Some("exclusion") => Some("is of an exclusion constraint"),
-            Some("partial") => Some("covers some rows only"),
-            Some("expression") => Some("is of an expression"),
-            Some("covering") => Some("includes further columns"),
-            Some(_) => Some("is no B-tree"),
+            Some("exclusion") => Some(Oddity::Exclusion),
+            Some("partial") => Some(Oddity::Partial),
+            Some("expression") => Some(Oddity::Expression),
+            Some("covering") => Some(Oddity::Covering),
+            Some(_) => Some(Oddity::NotBTree),
         };
         let properties = row.properties;
         let is_plain = odd.is_none() && properties.is_empty();

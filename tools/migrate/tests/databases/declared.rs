@@ -159,27 +159,6 @@ async fn mariadb_a_reference_with_another_collation_goes_on_as_the_error_says() 
     plan(&mut trial, &links).await.unwrap();
 }
 
-#[tokio::test]
-async fn a_damaged_declaration_stops_advance_and_adopt_but_no_rollback() {
-    let mut trial = Trial::new(Engine::Sqlite, BLOG).await;
-    begin(&mut trial, &links()).await.advance().await.unwrap();
-
-    // The declarations lose their field `zero`. The plan around them stays valid JSON.
-    trial.run("UPDATE idgen_migrate_state SET plan = replace(plan, 'zero', 'nought')").await;
-    let mut migration =
-        Migration::open(&trial.database.address, "p", accepting(&[])).await.unwrap();
-
-    let of_advance = migration.advance().await.unwrap_err().to_string();
-    let of_adopt = migration.adopt(&Links::default()).await.unwrap_err().to_string();
-    for error in [of_advance, of_adopt] {
-        assert!(error.contains("property 'declared 1 p_id' is damaged"), "{error}");
-    }
-
-    assert_eq!(migration.status().await.unwrap().phase, Phase::Expanded);
-    assert_eq!(migration.roll_back().await.unwrap().to, Phase::Planned);
-    assert_eq!(trial.count("sqlite_master WHERE instr(sql, 'id_new') > 0").await, 0);
-}
-
 async fn a_rehearsal_finds_the_copied_values_unchanged(engine: Engine) {
     let report = rehearse(&Trial::new(engine, BLOG).await, &links(), "").await;
     assert_eq!(unplanned(&report), [""; 0]);

@@ -24,6 +24,7 @@ mod counter;
 mod course;
 mod crashes;
 mod created;
+mod damaged;
 mod declared;
 mod defaults;
 mod deletions;

@@ -8,15 +8,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, Settings, Wish};
+use idgen_migrate::plan::{self, Finding, Links, Risk, Settings, Wish};
 use idgen_migrate::segment::{Change, Number, Segments, Stage};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
-use crate::answered::survey_with;
+use crate::answered::{ROUTINE, survey_with};
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;
+use crate::instances::own;
 use crate::references::quick_options;
 use crate::server::{Database, run};
 use crate::shop::{flakes, now};
@@ -24,6 +25,9 @@ use crate::trial::accepting;
 
 /// The release whose fixtures pin the strings that the source marks as `Stored text`.
 const STORED_TEXTS: &str = "db01e95a";
+
+/// The releases whose fixtures have a migration with accepted findings.
+const WITH_ACCEPTANCES: [&str; 3] = [STORED_TEXTS, "112c07c9", "b7493d75"];
 
 /// The shop database, with a migration that an earlier release of idgen began and did not finish.
 struct Left {
@@ -272,17 +276,15 @@ async fn migrations_of_the_second_format_are_finished(engine: Engine) {
     }
 }
 
-async fn with_accepted_findings(engine: Engine) -> (Database, Migration) {
-    let database =
-        load(engine, &dump_file(engine, &fixtures().join(STORED_TEXTS), "accepted")).await;
+async fn with_accepted_findings(engine: Engine, release: &str) -> (Database, Migration) {
+    let database = load(engine, &dump_file(engine, &fixtures().join(release), "accepted")).await;
     let migration = Migration::open(&database.address, "customers", accepting(&[])).await.unwrap();
     (database, migration)
 }
 
-async fn a_new_plan_has_the_stored_findings_and_fingerprint(engine: Engine) {
-    let (database, migration) = with_accepted_findings(engine).await;
+async fn a_new_plan_has_the_stored_fingerprint(engine: Engine) {
+    let (database, migration) = with_accepted_findings(engine, STORED_TEXTS).await;
     let stored = migration.plan().clone();
-    assert!(stored.findings.iter().any(|finding| finding.name == "lost"));
     migration.forget().await.unwrap();
 
     let wish = Wish::new("customers", flakes()).in_key_order();
@@ -290,18 +292,51 @@ async fn a_new_plan_has_the_stored_findings_and_fingerprint(engine: Engine) {
     let fresh =
         survey_with(&mut database.session().await, &wish, &links, &SystemClock).await.unwrap();
     assert_eq!(stored.fingerprint.until(&fresh.fingerprint), [""; 0]);
-    // No gate compares the findings about unique indexes, which no longer stop a plan.
-    for finding in stored.findings.iter().filter(|finding| !finding.what.contains("kept unique")) {
-        assert!(fresh.findings.contains(finding), "{finding:#?} is not in {:#?}", fresh.findings);
+}
+
+async fn stored_acceptances_hold_in_other_words(engine: Engine) {
+    for release in WITH_ACCEPTANCES {
+        let (database, migration) = with_accepted_findings(engine, release).await;
+        reword_and_finish(&database, migration).await;
     }
 }
 
-async fn accepted_findings_close_no_gate(engine: Engine) {
-    let (database, mut migration) = with_accepted_findings(engine).await;
+async fn new_acceptances_hold_in_other_words(engine: Engine) {
+    let (database, earlier) = with_accepted_findings(engine, STORED_TEXTS).await;
+    earlier.forget().await.unwrap();
+
+    let wish = Wish::new("customers", flakes()).in_key_order();
+    let links = Links::default().dismiss("imports.customer_id");
+    let mut session = database.session().await;
+    let plan = plan::survey_with(&mut session, &wish, &links, &SystemClock).await.unwrap();
+    Migration::begin(&database.address, &plan, accepting(Finding::ACCEPTABLE)).await.unwrap();
+
+    let mut options = accepting(&[]);
+    options.accepted.retain(|name| !ROUTINE.contains(&name.as_str()));
+    let migration = Migration::open(&database.address, "customers", options).await.unwrap();
+    reword_and_finish(&database, migration).await;
+}
+
+/// Rewords each accepted finding in the stored plan, so that none has the words of this release. Then
+/// finishes the migration, without accepting them again.
+async fn reword_and_finish(database: &Database, mut migration: Migration) {
+    let mut session = database.session().await;
+    let engine = session.engine();
+    migration.advance().await.unwrap();
+
+    let start = r#""risk":"stop","what":""#;
+    let state = own(engine, "state");
+    let reword = format!("UPDATE {state} SET plan = replace(plan, '{start}', '{start}reworded: ')");
+    run(&mut session, &reword).await;
+
+    // An adoption would ask about each loss that it does not recognise.
+    let (_, asked) = migration.adopt(&Links::default()).await.unwrap();
+    assert_eq!(asked, []);
+    let mut accepted = migration.plan().findings.iter().filter(|found| found.risk == Risk::Stop);
+    assert!(accepted.all(|finding| finding.what.starts_with("reworded: ")));
     advance_to(&mut migration, Phase::OldWritesStopped).await;
 
     // Only a unique index is asked about again, because its replacement could not exist at the start.
-    let mut session = database.session().await;
     let sql = match engine {
         Engine::Postgres => {
             "CREATE UNIQUE INDEX by_new_value ON orders (note) WHERE customer_id_new > 1; \
@@ -324,7 +359,7 @@ async fn the_history_and_the_errors_of_triggers_keep_their_words(engine: Engine)
     let release = fixtures().join(STORED_TEXTS);
     let file = dump_file(engine, &release, "swapped");
     let dump = fs::read_to_string(&file).unwrap();
-    let (_database, mut migration) = with_accepted_findings(engine).await;
+    let (_database, mut migration) = with_accepted_findings(engine, STORED_TEXTS).await;
     migration.advance().await.unwrap();
     for entry in migration.status().await.unwrap().trail {
         assert!(dump.contains(&format!("'{}'", entry.event)), "{}", entry.event);
@@ -346,7 +381,8 @@ every_engine!(
     a_migration_goes_back,
     numbers_go_on_in_segments,
     migrations_of_the_second_format_are_finished,
-    a_new_plan_has_the_stored_findings_and_fingerprint,
-    accepted_findings_close_no_gate,
+    a_new_plan_has_the_stored_fingerprint,
+    stored_acceptances_hold_in_other_words,
+    new_acceptances_hold_in_other_words,
     the_history_and_the_errors_of_triggers_keep_their_words
 );

@@ -114,7 +114,8 @@ impl App {
                 .map_err(|error| format!("the rename failed: {error}"))?;
             let findings = migration.plan().findings.iter();
             let mut left = Vec::from_iter(
-                findings.filter_map(|it| statements_after(&it.what, "rename`, run: ")),
+                findings
+                    .filter_map(|it| statements_after(&it.what, "the old ones, and then run: ")),
             );
             if self.trial.session.run("SELECT 1 FROM search WHERE 0 = 1").await.is_ok() {
                 left.push(special_tables::CHECK_SEARCH.into());

@@ -175,7 +175,8 @@ async fn postgres_the_last_phase_recreates_views_as_they_were() {
     for target in [Target::bigint(), Target::uuid()] {
         let mut trial = Trial::of(Postgres, &format!("{PAIR}; {LOG}"), "p", target).await;
         trial.session.run(VIEWS).await.unwrap();
-        let (copy, links) = (&trial.database.address, Links::default());
+        let copy = &trial.database.address;
+        let links = Links::default().dismiss("*.n");
         let report =
             Rehearsal::run(&real.address, copy, &trial.wish, &links, "", accepting(&["instances"]));
         let report = report.await.unwrap();

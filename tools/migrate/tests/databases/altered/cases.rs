@@ -218,7 +218,6 @@ async fn postgres_a_foreign_key_that_the_app_validates_stays_valid() {
 async fn postgres_a_change_that_no_twin_can_have_is_a_finding() {
     for change in [
         "ALTER TABLE carts DROP CONSTRAINT carts_once, ADD CONSTRAINT carts_once UNIQUE (n, user_id) DEFERRABLE",
-        "DROP INDEX carts_user; CREATE UNIQUE INDEX carts_user ON carts (user_id) WHERE user_id > 1",
         "ALTER TABLE carts ADD CONSTRAINT elsewhere FOREIGN KEY (user_id) REFERENCES orders (id)",
     ] {
         let (mut trial, mut migration) = at(Engine::Postgres, Phase::Verified).await;
@@ -231,6 +230,19 @@ async fn postgres_a_change_that_no_twin_can_have_is_a_finding() {
         migration.adopt(&Links::default()).await.unwrap();
         advance_to(&mut migration, Phase::Contracted).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_a_changed_index_that_gets_no_twin_closes_the_last_gate() {
+    let (mut trial, mut migration) = at(Engine::Postgres, Phase::Verified).await;
+    let change = "DROP INDEX carts_user; CREATE UNIQUE INDEX carts_user ON carts (user_id) WHERE user_id > 1";
+    trial.run(change).await;
+    migration.adopt(&Links::default()).await.unwrap();
+
+    advance_to(&mut migration, Phase::OldWritesStopped).await;
+    let reasons = closed(&mut migration).await;
+    assert!(reasons.contains("index carts_user") && reasons.contains("(lost)"), "{reasons}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

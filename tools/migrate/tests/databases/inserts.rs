@@ -10,7 +10,7 @@ use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Failpoints, Options, Phase};
 
-use crate::course::advance_to;
+use crate::course::{advance_to, back_to_planned};
 use crate::server::Database;
 use crate::server::{is_mysql, numbers};
 use crate::trial::{PAIR, Trial};
@@ -220,6 +220,25 @@ async fn mariadb_the_apps_triggers_see_no_blanks() {
         trial.count("information_schema.triggers WHERE event_object_schema = DATABASE()").await,
         0
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_the_next_phase_lets_a_narrow_sequence_wrap() {
+    let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p DEFAULT VALUES";
+    let mut trial = Trial::new(Engine::Postgres, schema).await;
+    let mut migration = trial.begin(&[]).await;
+    let wrapping = "pg_sequences WHERE sequencename = 'p_id_seq' AND cycle AND min_value < 0";
+    advance_to(&mut migration, Phase::Expanded).await;
+    assert_eq!(trial.count(wrapping).await, 1);
+
+    // An earlier release left the sequence as it was.
+    trial.run("ALTER SEQUENCE p_id_seq MINVALUE 1 NO CYCLE").await;
+    advance_to(&mut migration, Phase::DualWrite).await;
+    assert_eq!(trial.count(wrapping).await, 1);
+
+    back_to_planned(&mut migration).await;
+    assert_eq!(trial.count(wrapping).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -29,7 +29,7 @@ step_databases() {
 # The tests of migrations that guard a promise under load, crashes and races. The step `schemas` runs the others.
 migration_promises=(
     a_sample_of_changes acting:: between:: clocks:: counter:: course:: crashes:: drift:: instances:: lanes:: mint:: pooled:: races::
-    released:: rollback:: segments:: server_defaults:: silence:: snapshots:: views::generated::
+    released:: rollback:: rollout:: segments:: server_defaults:: silence:: snapshots:: views::generated::
 )
 
 # The sample of the first tier leaves out these long tests. Each of them still runs on another engine.
@@ -45,6 +45,8 @@ beyond_the_sample=(
     races::postgres::
     rollback::mariadb::a_rollback_restores_all_objects
     rollback::{postgres,mariadb}::a_rollback_restores_the_schema
+    rollout::{postgres,mariadb,sqlite}::killed
+    rollout::{postgres,mariadb}_widening_killed
 )
 
 # The sample also leaves out these tests of the command. `cargo test` runs those that work on SQLite.

@@ -7,7 +7,7 @@
 
 use serde::Serialize;
 
-use crate::object::Object;
+use crate::object::{Object, Subject};
 
 /// What the code does with a check or a finding of some name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,10 @@ pub(crate) enum Rule {
     Firm,
     /// It stops `idgen migrate views`, unless it is accepted. Listed in [`Check::OF_VIEWS`].
     Views,
+    /// A file of answers can accept it for the whole migration.
+    AnsweredPerMigration,
+    /// A file of answers can accept it for each object that it names.
+    AnsweredPerObject,
     /// It can pass without the operator's help, so a gate waits for it.
     PassesByItself,
     /// It needs a running app, which a copy does not have. A rehearsal ignores it.
@@ -109,25 +113,25 @@ table! {
     DOMAINS = "domains": [Firm];
 
     /// Views, triggers and routines that mention an old column in their SQL text.
-    READERS = "readers": [Gate, Rename, Views, RehearsalAccepts];
+    READERS = "readers": [Gate, Rename, Views, RehearsalAccepts, AnsweredPerObject];
 
     /// Objects, such as check constraints, that would be dropped together with the old columns.
-    LOST = "lost": [Gate, Finding];
+    LOST = "lost": [Gate, Finding, AnsweredPerObject];
 
     /// References to old ids from tables that the migration cannot change.
-    OUTSIDE = "outside": [Finding];
+    OUTSIDE = "outside": [Finding, AnsweredPerMigration];
 
     /// Tables that can only be changed under a lock. If an operator accepts this finding, writers
     /// wait while the server copies the tables.
-    LOCKED = "locked": [Gate, Finding, Rename];
+    LOCKED = "locked": [Gate, Finding, Rename, AnsweredPerObject];
 
     /// The app's own UPDATE triggers. They would fire for every row that the backfill fills.
-    ON_UPDATE = "on-update": [Gate, Finding];
+    ON_UPDATE = "on-update": [Gate, Finding, AnsweredPerObject];
 
     /// Composite foreign keys with ON UPDATE CASCADE, on MariaDB. During the migration, each
     /// foreign key has a copy on the new ids. MariaDB cannot cascade an update through both, and
     /// refuses it.
-    CASCADES = "cascades": [Finding];
+    CASCADES = "cascades": [Finding, AnsweredPerObject];
 
     /// Key columns that are too short. When the app writes a row with only its new id, a trigger
     /// has to generate an old id, and that id would not fit. This finding cannot be accepted.
@@ -135,10 +139,10 @@ table! {
 
     /// Cases in which the app can write a child row before its parent row, but could not do so
     /// during the migration. Deferred foreign keys, for example, allow writes in that order.
-    LATE = "late": [Finding];
+    LATE = "late": [Finding, AnsweredPerObject];
 
     /// Most rows have a creation time outside the plausible range.
-    OUTLYING = "outlying": [Finding];
+    OUTLYING = "outlying": [Finding, AnsweredPerMigration];
 
     /// The operator lacks a privilege, or a server setting would make a step fail. This finding
     /// cannot be accepted.
@@ -154,18 +158,18 @@ table! {
     UNLINKED = "unlinked": [Gate, Finding];
 
     /// Declarations that would replace the ids of other tables.
-    TYPES = "types": [Gate, Finding];
+    TYPES = "types": [Gate, Finding, AnsweredPerObject];
 
     /// Stored programs that rely on the number of a table's columns, and fail once columns are
     /// added.
     COLUMNS = "columns": [Gate, RehearsalAccepts];
 
     /// The database generates the old ids, but cannot generate the new ones.
-    KEY_DEFAULT = "key-default": [Gate, RehearsalAccepts];
+    KEY_DEFAULT = "key-default": [Gate, RehearsalAccepts, AnsweredPerMigration];
 
     /// The views for the next version of an app have the columns, defaults and privileges of their
     /// tables.
-    VIEWS = "views": [Gate, Views];
+    VIEWS = "views": [Gate, Views, AnsweredPerObject];
 
     /// No client takes numbers from the old key's sequence, and writes them as new ids.
     SEQUENCE = "sequence": [Gate];
@@ -175,49 +179,49 @@ table! {
 
     /// On SQLite, the old key stops being the rowid in the phase `swapped`, so
     /// `last_insert_rowid()` may no longer return the old id.
-    ROWID = "rowid": [Gate, Finding];
+    ROWID = "rowid": [Gate, Finding, AnsweredPerObject];
 
     /// On SQLite, the new column of a polymorphic reference changes no id of another table.
-    CONVERSION = "conversion": [Gate, Finding];
+    CONVERSION = "conversion": [Gate, Finding, AnsweredPerObject];
 
     /// On SQLite, all new ids have the storage class of their column.
     STORAGE = "storage": [Gate];
 
     /// The new id of a row is the old id of another row.
-    OVERLAP = "overlap": [Gate, RehearsalAccepts];
+    OVERLAP = "overlap": [Gate, RehearsalAccepts, AnsweredPerMigration];
 
     /// The backfill could give other rows the ids of an attempt that was rolled back.
-    REUSE = "reuse": [Gate, Finding];
+    REUSE = "reuse": [Gate, Finding, AnsweredPerObject];
 
     /// Something else generates ids with one of the migration's node ids, for another table.
-    SHARED_IDS = "shared-ids": [Gate, Finding];
+    SHARED_IDS = "shared-ids": [Gate, Finding, AnsweredPerMigration];
 
     /// The id columns move to the end of their tables.
-    COLUMN_ORDER = "column-order": [Gate, Finding];
+    COLUMN_ORDER = "column-order": [Gate, Finding, AnsweredPerMigration];
 
     /// On SQLite, a deferred foreign key acts at once on a changed old id, from the phase `swapped` on.
-    DEFERRED_KEY = "deferred-key": [Gate, Finding];
+    DEFERRED_KEY = "deferred-key": [Gate, Finding, AnsweredPerMigration];
 
     /// The app's framework would lose updates or miss rows, unless its models are changed.
-    ORM = "orm": [Gate, Finding];
+    ORM = "orm": [Gate, Finding, AnsweredPerObject];
 
     /// The creation times may be local ones, and the operator has not named their zone.
     ZONE = "zone": [Firm];
 
     /// On SQLite, the creation times are strings that do not sort by time.
-    TIMES = "times": [Finding];
+    TIMES = "times": [Finding, AnsweredPerMigration];
 
     /// The lookup of an earlier migration would be replaced, although an app may still read it.
-    LOOKUP = "lookup": [Finding];
+    LOOKUP = "lookup": [Finding, AnsweredPerMigration];
 
     /// Logical subscribers must change their columns first, or they silently diverge.
     SUBSCRIBERS = "subscribers": [Gate, Rename, NeedsApp];
 
     /// Row-security policies that read only old ids, which an app on the views does not have.
-    POLICIES = "policies": [Views];
+    POLICIES = "policies": [Views, AnsweredPerObject];
 
     /// The app's own views, which keep showing old ids to an app on the migration's views.
-    APP_VIEWS = "app-views": [Views];
+    APP_VIEWS = "app-views": [Views, AnsweredPerObject];
 }
 
 /// The result of one check.
@@ -232,6 +236,9 @@ pub struct Check {
     /// What the operator accepts with this check, if the plan records that.
     #[serde(skip)]
     pub(crate) object: Option<Object>,
+    /// What `found` says about each object. Empty if it names none.
+    #[serde(skip)]
+    pub(crate) subjects: Vec<Subject>,
 }
 
 impl Check {
@@ -286,7 +293,12 @@ impl Check {
             rules.iter().any(|rule| rule.applies_to(name)),
             "{name} is not listed as a check"
         );
-        Self { name, found: found.into(), open, object: None }
+        Self { name, found: found.into(), open, object: None, subjects: Vec::new() }
+    }
+
+    /// Names the one object that the check is about.
+    pub(crate) fn about(self, object: Option<&str>) -> Self {
+        Self { subjects: vec![Subject::of_message(object, &self.found)], ..self }
     }
 
     /// Creates a check that passes with the text `fine` if `found` is empty. Otherwise `fault` gets

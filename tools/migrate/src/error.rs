@@ -7,9 +7,9 @@ use idgen_support::escape::escaped;
 #[cfg(feature = "mysql")]
 use sqlx::mysql::MySqlDatabaseError;
 
-use crate::Phase;
 use crate::plural::counted_as;
 use crate::target::TargetError;
+use crate::{Obstacle, Phase};
 
 /// Why a migration could not do what it was asked to do.
 ///
@@ -48,7 +48,7 @@ pub enum Error {
     Schema(String),
     /// There is no migration of this name.
     #[error(
-        "there is no migration '{}' in this database; `idgen migrate start` begins one, and \
+        "there is no migration '{}' in this database; `idgen migrate prepare` begins one, and \
          `idgen migrate status` lists them",
         escaped(.name)
     )]
@@ -113,6 +113,8 @@ pub enum Error {
         into: &'static str,
         /// The checks that have failed.
         reasons: String,
+        /// The same, object by object.
+        obstacles: Vec<Obstacle>,
     },
     /// The operator tried to accept a finding or a check that does not exist.
     #[error(

@@ -15,7 +15,8 @@
 //! |---|---|
 //! | see what a migration would do | [`plan`] |
 //! | try it on a copy, and see what differs afterwards | [`Rehearsal`] |
-//! | run it | [`Migration`], [`Options`] |
+//! | run it, before and after a deployment | [`rollout`] |
+//! | take single steps | [`Migration`], [`Options`] |
 //! | make an app write both the old and the new id, and read by either | [`app`] |
 //! | keep the existing ids, but let the app assign new ones from reserved ranges | [`segment`] |
 //! | learn which new id an old row gets, and why ids cannot collide | [`slot`], [`target`] |
@@ -57,11 +58,13 @@ mod headroom;
 mod machine;
 mod millis;
 mod object;
+mod obstacle;
 mod options;
 mod pace;
 pub mod plan;
 mod plural;
 mod rehearsal;
+pub mod rollout;
 mod runner;
 mod schema;
 pub mod segment;
@@ -85,6 +88,7 @@ pub use headroom::Headroom;
 #[doc(inline)]
 pub use idgen_dual::{Phase, Reads, UnknownPhase, Writes};
 pub use machine::Migration;
+pub use obstacle::{Acceptance, AnswerKind, Obstacle};
 pub use options::{Ladder, Options, Unwatched, Watch};
 pub use pace::Pace;
 pub use rehearsal::{Difference, Rehearsal};

@@ -47,6 +47,16 @@ pub(crate) enum Object {
 }
 
 impl Object {
+    /// Returns the name by which a file of answers knows the object, or `None` for the migration.
+    pub(crate) fn name(&self) -> Option<String> {
+        match self {
+            Self::Migration => None,
+            Self::Attempt { table, time } => Some(format!("{table} at {time}")),
+            Self::StoredRows { column, .. } => Some(column.clone()),
+            other => Some(other.names().join(" of ")),
+        }
+    }
+
     /// Lists the names that identify the object, in the order of its fields.
     pub(crate) fn names(&self) -> Vec<&str> {
         match self {
@@ -62,5 +72,21 @@ impl Object {
             Self::StoredRows { table, column } => vec![table, column],
             Self::Attempt { table, time } => vec![table, time],
         }
+    }
+}
+
+/// The part of a failed check or a blocking finding that is about one object.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Subject {
+    /// The name of a column, a trigger or another object. `None` if the problem has no single object.
+    pub(crate) object: Option<String>,
+    pub(crate) fact: String,
+    pub(crate) advice: String,
+}
+
+impl Subject {
+    /// Creates the subject of a message that already includes its advice.
+    pub(crate) fn of_message(object: Option<&str>, message: &str) -> Self {
+        Self { object: object.map(String::from), fact: message.into(), advice: String::new() }
     }
 }

@@ -8,7 +8,7 @@ use idgen_core::clock::{Clock, SystemClock};
 
 #[cfg(feature = "failpoints")]
 use crate::failpoints::Failpoints;
-use crate::{Error, Phase};
+use crate::{Acceptance, Error, Phase};
 
 /// How a step retries when it cannot get its locks. Each attempt waits twice as long as the one
 /// before, up to a limit.
@@ -123,6 +123,8 @@ pub struct Options {
     /// Names of the findings and failed checks that the operator accepts, so that they do not stop
     /// the migration.
     pub accepted: Vec<String>,
+    /// Like `accepted`, for single objects.
+    pub answered: Vec<Acceptance>,
     /// Receives progress reports.
     pub watch: Arc<dyn Watch>,
     /// The operator's clock.
@@ -149,6 +151,7 @@ impl Default for Options {
             instance_gone: Duration::from_secs(30),
             quiet: Duration::from_secs(60),
             accepted: Vec::new(),
+            answered: Vec::new(),
             watch: Arc::new(Unwatched),
             clock: Arc::new(SystemClock),
             #[cfg(feature = "failpoints")]

@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::engine::{Dialect, Lock, Step};
 use crate::options::Options;
 use crate::session::Session;
+use crate::store::Change;
 use crate::{Error, plural};
 
 /// How long a session waits for a lock outside of steps.
@@ -52,16 +53,31 @@ pub(crate) async fn carry_out(
 ) -> Result<Vec<Done>, Error> {
     let mut done = Vec::new();
     for step in steps {
-        options.crash_point(format!("before: {}", step.title))?;
-        done.push(run(session, step, options).await?);
-        options.crash_point(format!("after: {}", step.title))?;
+        done.push(run(session, step, None, options).await?);
     }
     Ok(done)
 }
 
-async fn run(session: &mut Session, step: &Step, options: &Options) -> Result<Done, Error> {
+/// Runs a step that is a transaction, and stores `change` in that same transaction.
+pub(crate) async fn carry_out_with(
+    session: &mut Session,
+    step: &Step,
+    change: &Change<'_>,
+    options: &Options,
+) -> Result<Done, Error> {
+    debug_assert!(step.transaction && step.done.is_none(), "the change would be skipped");
+    run(session, step, Some(change), options).await
+}
+
+async fn run(
+    session: &mut Session,
+    step: &Step,
+    change: Option<&Change<'_>>,
+    options: &Options,
+) -> Result<Done, Error> {
+    options.crash_point(format!("before: {}", step.title))?;
     options.watch.step(&step.title);
-    let done = retry_until_done(session, step, options).await;
+    let done = retry_until_done(session, step, change, options).await;
 
     // Restore the usual lock timeout even if the step has failed. The step's error takes
     // precedence.
@@ -74,6 +90,7 @@ async fn run(session: &mut Session, step: &Step, options: &Options) -> Result<Do
     if !step.transaction {
         check_no_conflicts(session, step).await?;
     }
+    options.crash_point(format!("after: {}", step.title))?;
     Ok(done)
 }
 
@@ -122,6 +139,7 @@ async fn check_nothing_lost(session: &mut Session, step: &Step) -> Result<(), Er
 async fn retry_until_done(
     session: &mut Session,
     step: &Step,
+    change: Option<&Change<'_>>,
     options: &Options,
 ) -> Result<Done, Error> {
     let mut done = Done {
@@ -150,7 +168,7 @@ async fn retry_until_done(
         }
 
         let began = options.clock.monotonic();
-        let ended = attempt_once(session, step, options).await;
+        let ended = attempt_once(session, step, change, options).await;
         let took = options.clock.monotonic().saturating_sub(began);
         in_all += took;
         let held_up = max_blocking_millis(sql, step, wait);
@@ -212,12 +230,17 @@ fn whole_millis(time: Duration) -> u64 {
 
 /// Makes one attempt, inside the step's frame: SQL that prepares the session, and SQL that restores
 /// it even after a failure.
-async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> Result<(), Error> {
+async fn attempt_once(
+    session: &mut Session,
+    step: &Step,
+    change: Option<&Change<'_>>,
+    options: &Options,
+) -> Result<(), Error> {
     let Some((before, after)) = &step.frame else {
-        return attempt_inside(session, step, options).await;
+        return attempt_inside(session, step, change, options).await;
     };
     session.sql().run(session, before).await?;
-    let ended = attempt_inside(session, step, options).await;
+    let ended = attempt_inside(session, step, change, options).await;
     session.run(after).await?;
     ended
 }
@@ -226,6 +249,7 @@ async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> 
 async fn attempt_inside(
     session: &mut Session,
     step: &Step,
+    change: Option<&Change<'_>>,
     options: &Options,
 ) -> Result<(), Error> {
     if !step.transaction {
@@ -237,7 +261,11 @@ async fn attempt_inside(
     let done = async {
         check_nothing_lost(session, step).await?;
         run_statements(session, step, options).await?;
-        check_no_conflicts(session, step).await
+        check_no_conflicts(session, step).await?;
+        match change {
+            Some(change) => change.write(session).await,
+            None => Ok(()),
+        }
     };
     let done = done.await;
     session.commit_or_roll_back(done).await
@@ -257,7 +285,7 @@ async fn run_statements(
     for (number, statement) in step.sql.iter().enumerate() {
         let place = format!("within: {}, {number}", step.title);
         match number {
-            // `carry_out` has the crash point before the first statement.
+            // `run` has the crash point before the first statement.
             0 => {}
             // A crash here would undo the whole transaction, so it needs no crash point of its own.
             _ if step.transaction => options.pause_point(&place),

@@ -45,7 +45,9 @@ pub struct Views {
     event: String,
     steps: Vec<Step>,
     warnings: Vec<String>,
-    /// A failed check for each hazard that the operator has not accepted.
+    /// The warnings that are about hazards.
+    hazard_warnings: Vec<String>,
+    /// A failed check for each hazard that was not accepted before this change.
     hazards: Vec<Check>,
     /// Whether the schema exists already.
     is_refresh: bool,
@@ -110,6 +112,7 @@ impl Views {
             event: format!("views in {schema}"),
             steps: Vec::new(),
             warnings: Vec::new(),
+            hazard_warnings: Vec::new(),
             hazards: Vec::new(),
             is_refresh,
         };
@@ -173,19 +176,23 @@ impl Views {
         let accepted_count = scope.contents.accepted.len();
         self.hazards.clear();
         for hazard in &hazards {
-            let check = Check::new(hazard.check, false, &hazard.what);
+            if scope.contents.accepted.contains(&hazard.subject) {
+                continue;
+            }
+
+            let check = hazard.to_check();
             if !gate::blocks_gate(&check, &self.options) {
                 scope.contents.accepted.insert(hazard.subject.clone());
-            } else if !scope.contents.accepted.contains(&hazard.subject) {
-                self.hazards.push(check);
             }
+            self.hazards.push(check);
         }
         if scope.contents.accepted.len() > accepted_count {
             comparison = viewing.compare(&mut self.session, scope).await?;
         }
 
         let (steps, warnings) = viewing.prepare(scope)?;
-        let hazards = hazards.into_iter().map(|hazard| hazard.what).collect();
+        self.hazard_warnings = hazards.into_iter().map(|hazard| hazard.what).collect();
+        let hazards = self.hazard_warnings.clone();
         self.steps = [steps, comparison.steps].concat();
         self.warnings = [warnings, hazards, comparison.strays, comparison.warnings].concat();
 
@@ -272,6 +279,7 @@ impl Views {
             event,
             steps,
             warnings,
+            hazard_warnings: Vec::new(),
             hazards: Vec::new(),
             is_refresh: true,
         })
@@ -287,6 +295,16 @@ impl Views {
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Like [`warnings`](Self::warnings), without the hazards, about which a rollout has asked.
+    pub(crate) fn warnings_without_hazards(&self) -> Vec<String> {
+        let is_other = |warning: &&String| !self.hazard_warnings.contains(warning);
+        self.warnings.iter().filter(is_other).cloned().collect()
+    }
+
+    pub(crate) fn new_hazards(&self) -> &[Check] {
+        &self.hazards
     }
 
     /// Checks that an app on the views would not silently read or write wrong values. The options can
@@ -323,7 +341,7 @@ impl Views {
     }
 }
 
-fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Error> {
+pub(crate) fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Error> {
     // The server would cut a longer name short.
     if !(1..=63).contains(&schema.len()) {
         return Err(Error::Schema(format!(
@@ -337,7 +355,7 @@ fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Erro
 }
 
 /// Returns the statements that rename the columns which have replaced their old ones under a new name.
-/// Earlier releases could forget a migration at that point.
+/// Their migration may be forgotten already.
 async fn renames_after_forget(
     session: &mut Session,
     contents: &Contents,

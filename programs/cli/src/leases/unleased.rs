@@ -18,7 +18,7 @@ use crate::exit::{Failure, note, without_passwords};
 use crate::leases::state::{self, StoreFlags};
 
 /// The flags that say which node ids are safe for a database.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct Unleased {
     /// Store from which processes lease node ids. The command fails if one of them holds a node id
     /// of the database, and changes nothing there [default: $IDGEN_STORE]
@@ -30,7 +30,7 @@ pub(crate) struct Unleased {
     /// Declare that no store can grant the database's node ids to a process. The layout's two
     /// highest node ids need no declaration
     #[arg(long)]
-    never_leased: bool,
+    pub(crate) never_leased: bool,
 }
 
 /// What a store says about a node id.

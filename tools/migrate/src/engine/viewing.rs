@@ -11,7 +11,7 @@ use super::reader::Answer;
 use super::step::Step;
 use crate::schema::{Plan, Table};
 use crate::session::Session;
-use crate::{Error, Phase};
+use crate::{Check, Error, Phase};
 
 /// What a schema of views records about itself. The record outlives the migrations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +89,12 @@ pub(crate) struct Hazard {
     pub(crate) subject: String,
     /// What goes wrong, and what to do about it.
     pub(crate) what: String,
+}
+
+impl Hazard {
+    pub(crate) fn to_check(&self) -> Check {
+        Check::new(self.check, false, &self.what).about(Some(&self.subject))
+    }
 }
 
 /// The result of comparing the views with their tables.

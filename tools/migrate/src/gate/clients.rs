@@ -11,12 +11,20 @@ use crate::session::Session;
 use crate::store::{self, MigrationState};
 use crate::{Error, Phase, millis, plural};
 
-/// Checks that apps have looked up rows by both ids, and have always found the same row.
+/// Checks that the instances have looked up rows by both ids, and have always found the same row.
 pub(super) async fn shadow_reads(
     session: &mut Session,
     state: &MigrationState,
 ) -> Result<Check, Error> {
     let all = store::instances(session, &state.plan.name).await?;
+    if all.is_empty() {
+        return Ok(Check::new(
+            SHADOW,
+            true,
+            "no instance has joined, so none performs shadow reads",
+        ));
+    }
+
     let compared: i64 = all.iter().map(|instance| instance.compared).sum();
     let mismatches: i64 = all.iter().map(|instance| instance.mismatches).sum();
     if compared == 0 {

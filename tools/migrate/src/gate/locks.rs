@@ -66,7 +66,7 @@ fn record_locks(
     let check = |finding: Finding| {
         // Unlike `locked`, the check `dependents` cannot be accepted.
         let name = if finding.is_firm() { DEPENDENTS } else { LOCKED };
-        Check::new(name, false, finding.what)
+        Check { subjects: finding.subjects, ..Check::new(name, false, finding.what) }
     };
     let checks = Vec::from_iter(findings.into_iter().map(check));
 

@@ -19,17 +19,17 @@ mod verdict;
 pub(crate) mod views;
 
 pub(crate) use apps::no_instance_remains;
-pub(crate) use objects::no_program_uses_new_names;
+pub(crate) use objects::{adapt_to_rename, no_program_uses_new_names};
 pub(crate) use rows::{advice_on_mismatch, row_check_names, run_row_checks};
 pub(crate) use verdict::{
     blocks_gate, check_accepted_names, enforce, enforce_findings, enforce_without_accept_hint,
-    reason_to_wait,
+    is_overcome, obstacles_of_check, obstacles_of_findings, reason_to_wait,
 };
 
 use crate::check::{Check, DEPENDENTS, ON_UPDATE, ROWID, SCHEMA};
 use crate::engine::{Side, dialect};
 use crate::options::Options;
-use crate::schema::Plan;
+use crate::schema::{Plan, Question};
 use crate::session::Session;
 use crate::store::{Activity, MigrationState};
 use crate::{Error, Phase};
@@ -189,10 +189,11 @@ pub(crate) async fn backfill_fires_no_trigger(
 ) -> Result<Check, Error> {
     let mut fired = plan.triggers_fired_by_backfill(session).await?;
     fired.retain(|question| !plan.is_answered(question));
+    let subjects = fired.iter().map(Question::subject).collect();
     let added: Vec<_> = fired.into_iter().map(|question| question.text).collect();
 
     let fine = "the backfill fires no trigger that was not accepted";
-    Ok(Check::of_list(ON_UPDATE, &added, fine, |_| added.join("; ")))
+    Ok(Check { subjects, ..Check::of_list(ON_UPDATE, &added, fine, |_| added.join("; ")) })
 }
 
 /// Runs the checks that must pass before a rollback. The slow checks that read every table are left

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{self, Fate, SAFEGUARD, Side, UNREAD, dialect};
-use crate::object::Object;
+use crate::object::{Object, Subject};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::survey::{self, Reach};
@@ -16,28 +16,41 @@ use crate::{Error, plural, store};
 /// - objects that would be dropped with the columns,
 /// - views, triggers and routines that would break.
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
-    let mut checks = Vec::new();
-    let mut found = plan.method().dependents(session, plan).await?;
+    let found = plan.method().dependents(session, plan).await?;
+    let of_kind = |name: &str| {
+        let objects = found.iter().filter(|(kind, _)| kind == name);
+        Vec::from_iter(objects.map(|(_, what)| (Some(what.clone()), what.clone())))
+    };
 
+    let mut dropped = Vec::new();
     let mut outdated = Vec::new();
     for loss in plan.method().losses(session, plan).await? {
+        let name = loss.object.name();
         match loss.fate {
             _ if plan.has_accepted(LOST, &loss.object) => {}
-            Fate::Dropped => found.push((LOST.into(), loss.what)),
-            Fate::Outdated => outdated.push(Check::new(LOST, false, loss.what)),
+            Fate::Dropped => dropped.push((name, loss.what)),
+            Fate::Outdated => {
+                outdated.push(Check::new(LOST, false, loss.what).about(name.as_deref()))
+            }
         }
     }
 
-    for (name, all_clear, advice) in [
-        (DEPENDENTS, "no object has to be dropped", "change or drop it"),
-        (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
-        (READERS, plan.wording().no_readers, plan.wording().reader_advice),
-    ] {
-        let objects = found.iter().filter(|(kind, _)| kind == name);
-        let names: Vec<_> = objects.map(|(_, what)| what.clone()).collect();
-        let fault = |names| format!("old ids are used by {names}: {advice}");
-        checks.push(Check::of_list(name, &names, all_clear, fault));
-    }
+    let recreate = "recreate it on the new ids by hand, or accept the loss";
+    let mut checks = vec![
+        users_of_old_ids(
+            DEPENDENTS,
+            of_kind(DEPENDENTS),
+            "no object has to be dropped",
+            "change or drop it",
+        ),
+        users_of_old_ids(LOST, dropped, &accepted_losses(plan), recreate),
+        users_of_old_ids(
+            READERS,
+            of_kind(READERS),
+            plan.wording().no_readers,
+            plan.wording().reader_advice,
+        ),
+    ];
 
     // These objects come with their own advice, so each gets a check of its own.
     let unread = found.iter().filter(|(kind, _)| kind == UNREAD);
@@ -51,9 +64,49 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     if !unreplaced.is_empty() {
         checks.retain(|check| check.name != LOST || !check.open);
     }
-    checks.extend(unreplaced.into_iter().map(|what| Check::new(LOST, false, what)));
+    checks.extend(unreplaced);
     checks.extend(unmovable_foreign_keys(session, plan).await?);
     Ok(checks)
+}
+
+/// Returns a check that fails if there are any `objects`. Each has its name and its description.
+fn users_of_old_ids(
+    name: &'static str,
+    objects: Vec<(Option<String>, String)>,
+    all_clear: &str,
+    advice: &str,
+) -> Check {
+    let descriptions = Vec::from_iter(objects.iter().map(|(_, what)| what.clone()));
+    let fault = |list| format!("old ids are used by {list}: {advice}");
+    let check = Check::of_list(name, &descriptions, all_clear, fault);
+
+    let subject = |(object, what)| Subject {
+        object,
+        fact: format!("old ids are used by {what}"),
+        advice: advice.into(),
+    };
+    Check { subjects: objects.into_iter().map(subject).collect(), ..check }
+}
+
+/// Adapts the last gate to a last phase that also gives the new columns the old names. A trigger or a
+/// routine then keeps its text, but gets other values.
+pub(crate) async fn adapt_to_rename(
+    session: &mut Session,
+    plan: &Plan,
+    checks: &mut Vec<Check>,
+) -> Result<(), Error> {
+    let advice = "the columns keep their names, so it will get the new ids; accept this if it \
+        compares them with no old id, and its variables and the columns that it writes can hold them";
+
+    let has_readers = |check: &&mut Check| check.name == READERS && !check.subjects.is_empty();
+    for check in checks.iter_mut().filter(has_readers) {
+        let names = check.subjects.iter().filter_map(|subject| subject.object.clone());
+        let objects = Vec::from_iter(names.map(|name| (Some(name.clone()), name)));
+        *check = users_of_old_ids(READERS, objects, "", advice);
+    }
+
+    checks.push(no_program_uses_new_names(session, plan).await?);
+    Ok(())
 }
 
 /// Returns the message for a `lost` check that has passed. It lists the losses that the operator
@@ -143,11 +196,17 @@ pub(super) async fn no_unlinked_references(
     let catalog = dialect(plan.engine).catalog(session).await?;
     // The columns that close the gate, by the advice for them.
     let mut closing = BTreeMap::<_, Vec<_>>::new();
+    let mut subjects = Vec::new();
     let mut accepted = Vec::new();
+    let harm = format!(
+        "no foreign key leads to such a column, so it would {}",
+        plan.wording().unlinked_harm
+    );
     for suspect in survey::suspects(session, &catalog, plan, Reach::AllRows).await? {
         if plan.has_accepted(UNLINKED, &Object::Column(suspect.name.clone())) {
             accepted.push(suspect.name);
         } else {
+            subjects.push(suspect.subject(&format!("{harm}; {}", suspect.late_advice)));
             let description = format!("{} {}", suspect.name, suspect.why);
             closing.entry(suspect.late_advice).or_default().push(description);
         }
@@ -155,13 +214,13 @@ pub(super) async fn no_unlinked_references(
 
     let mut found = Vec::new();
     for (advice, columns) in closing {
-        found.push(format!(
-            "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
-            columns = columns.join(", "),
-            harm = plan.wording().unlinked_harm
-        ));
+        found.push(format!("{}: {harm}; {advice}", columns.join(", ")));
     }
-    found.extend(survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?);
+
+    let unrepaired =
+        survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?;
+    subjects.extend(unrepaired.iter().map(|message| Subject::of_message(None, message)));
+    found.extend(unrepaired);
 
     let is_open = found.is_empty();
     if is_open && !accepted.is_empty() {
@@ -171,7 +230,7 @@ pub(super) async fn no_unlinked_references(
     if found.is_empty() {
         found.push("no column without a foreign key shows an undeclared reference".into());
     }
-    Ok(Check::new(UNLINKED, is_open, found.join("; ")))
+    Ok(Check { subjects, ..Check::new(UNLINKED, is_open, found.join("; ")) })
 }
 
 /// Checks that each table has the same rows as its copy, if a widening copies whole tables.

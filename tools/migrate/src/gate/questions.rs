@@ -27,7 +27,7 @@ pub(super) async fn unanswered(
     match to {
         Phase::Expanded => {
             questions.extend(reuse::question(session, plan).await?);
-            questions.extend(shared_ids::question(session, &catalog, plan).await?);
+            questions.extend(shared_ids::question(session, &catalog, plan, &[]).await?);
         }
         // The views, which can follow `verified`, already show the final order.
         Phase::Verified | Phase::Contracted => {

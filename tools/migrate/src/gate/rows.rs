@@ -150,7 +150,8 @@ async fn unchecked_ids_without_row(
                 column = carrier.column.name,
                 rows = plural::rows(count)
             );
-            checks.push(Check::new(LOST, false, found));
+            let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name);
+            checks.push(Check::new(LOST, false, found).about(Some(&column)));
         }
     }
     Ok(checks)

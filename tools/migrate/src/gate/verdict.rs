@@ -3,16 +3,56 @@
 
 use std::collections::BTreeSet;
 
-use crate::Error;
 use crate::check::{Check, Rule};
+use crate::object::Subject;
 use crate::options::Options;
 use crate::schema::{Finding, Risk};
+use crate::{Error, Obstacle};
 
-/// A check or a finding that keeps a gate closed.
+/// A failed check or a blocking finding.
 struct Failure<'a> {
     /// The name that `--accept` takes.
     name: &'a str,
     found: &'a str,
+    subjects: &'a [Subject],
+}
+
+impl<'a> Failure<'a> {
+    fn of_check(check: &'a Check) -> Option<Self> {
+        let Check { name, found, subjects, open, .. } = check;
+        (!open).then_some(Self { name, found, subjects })
+    }
+
+    fn of_finding(finding: &'a Finding) -> Option<Self> {
+        let Finding { name, what, subjects, risk } = finding;
+        (*risk == Risk::Stop).then_some(Self { name, found: what, subjects })
+    }
+
+    /// Returns an obstacle for each subject that the operator has not accepted.
+    fn obstacles(&self, options: &Options) -> Vec<Obstacle> {
+        let subjects = match self.subjects {
+            [] => vec![Subject::of_message(None, self.found)],
+            subjects => subjects.to_vec(),
+        };
+        let obstacles = subjects.into_iter().map(|subject| Obstacle::new(self.name, subject));
+        obstacles.filter(|obstacle| !is_overcome(obstacle, options)).collect()
+    }
+}
+
+/// Whether the operator has accepted an obstacle's whole check, or has answered for its object.
+pub(crate) fn is_overcome(obstacle: &Obstacle, options: &Options) -> bool {
+    let is_accepted = options.accepted.contains(&obstacle.check)
+        || options.answered.iter().any(|answer| obstacle.is_answered_by(answer));
+    is_accepted && !Rule::Firm.applies_to(&obstacle.check)
+}
+
+pub(crate) fn obstacles_of_check(check: &Check, options: &Options) -> Vec<Obstacle> {
+    Failure::of_check(check).map(|failure| failure.obstacles(options)).unwrap_or_default()
+}
+
+pub(crate) fn obstacles_of_findings(findings: &[Finding], options: &Options) -> Vec<Obstacle> {
+    let failures = findings.iter().filter_map(Failure::of_finding);
+    failures.flat_map(|failure| failure.obstacles(options)).collect()
 }
 
 /// If the gate is closed only by checks that can pass without the operator's help, returns a
@@ -53,19 +93,12 @@ pub(crate) fn enforce_findings(
     findings: &[Finding],
     options: &Options,
 ) -> Result<(), Error> {
-    let blocking = findings
-        .iter()
-        .filter(|finding| finding.risk == Risk::Stop)
-        .filter(|finding| finding.is_firm() || !options.accepted.contains(&finding.name));
-    let failures: Vec<_> =
-        blocking.map(|finding| Failure { name: &finding.name, found: &finding.what }).collect();
-    refuse_if_any(into, &failures, &how_to_accept(&failures))
+    refuse_if_any(into, findings.iter().filter_map(Failure::of_finding), options, how_to_accept)
 }
 
 /// Whether a check has failed and was not accepted.
 pub(crate) fn blocks_gate(check: &Check, options: &Options) -> bool {
-    let accepted = options.accepted.iter().any(|name| name == check.name);
-    !check.open && (Rule::Firm.applies_to(check.name) || !accepted)
+    !obstacles_of_check(check, options).is_empty()
 }
 
 /// Returns an error if a check has failed and was not accepted. The error says how to accept it.
@@ -74,8 +107,7 @@ pub(crate) fn enforce(
     checks: &[Check],
     options: &Options,
 ) -> Result<(), Error> {
-    let closed = blocking_failures(checks, options);
-    refuse_if_any(into, &closed, &how_to_accept(&closed))
+    refuse_if_any(into, checks.iter().filter_map(Failure::of_check), options, how_to_accept)
 }
 
 /// Like `enforce`, but the error does not suggest `--accept`. This is for callers whose command has no
@@ -85,33 +117,42 @@ pub(crate) fn enforce_without_accept_hint(
     checks: &[Check],
     options: &Options,
 ) -> Result<(), Error> {
-    refuse_if_any(into, &blocking_failures(checks, options), "")
+    refuse_if_any(into, checks.iter().filter_map(Failure::of_check), options, |_| String::new())
 }
 
-/// Returns the result text and the name of each check that failed and was not accepted.
-fn blocking_failures<'a>(checks: &'a [Check], options: &Options) -> Vec<Failure<'a>> {
-    let closed = checks.iter().filter(|check| blocks_gate(check, options));
-    closed.map(|check| Failure { name: check.name, found: &check.found }).collect()
-}
+fn refuse_if_any<'a>(
+    into: &'static str,
+    failures: impl Iterator<Item = Failure<'a>>,
+    options: &Options,
+    advice: fn(&[Obstacle]) -> String,
+) -> Result<(), Error> {
+    let mut reasons = Vec::new();
+    let mut obstacles = Vec::new();
+    for failure in failures {
+        let open = failure.obstacles(options);
+        if !open.is_empty() {
+            reasons.push(format!("{} ({})", failure.found, failure.name));
+            obstacles.extend(open);
+        }
+    }
 
-fn refuse_if_any(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Result<(), Error> {
-    let reasons: Vec<_> =
-        closed.iter().map(|Failure { name, found }| format!("{found} ({name})")).collect();
-    match reasons.is_empty() {
+    match obstacles.is_empty() {
         true => Ok(()),
-        false => Err(Error::Gate { into, reasons: reasons.join("; ") + advice }),
+        false => {
+            Err(Error::Gate { into, reasons: reasons.join("; ") + &advice(&obstacles), obstacles })
+        }
     }
 }
 
 /// Returns advice that names the `--accept` flags for these failures. Empty if any failure cannot
 /// be accepted.
-fn how_to_accept(closed: &[Failure<'_>]) -> String {
-    if closed.iter().any(|Failure { name, .. }| Rule::Firm.applies_to(name)) {
+fn how_to_accept(closed: &[Obstacle]) -> String {
+    if closed.iter().any(|obstacle| Rule::Firm.applies_to(&obstacle.check)) {
         return String::new();
     }
 
     let flags: BTreeSet<_> =
-        closed.iter().map(|Failure { name, .. }| format!("--accept {name}")).collect();
+        closed.iter().map(|obstacle| format!("--accept {}", obstacle.check)).collect();
     format!("; to continue at your own risk, add `{}`", Vec::from_iter(flags).join(" "))
 }
 

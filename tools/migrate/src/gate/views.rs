@@ -65,8 +65,7 @@ pub(crate) async fn checks(
     Ok(checks)
 }
 
-/// Builds the check for one schema. What an earlier release has left out (`gaps`) only causes a
-/// warning.
+/// Builds the check for one schema. Missing features (`gaps`) only cause a warning.
 fn verdict(schema: &str, comparison: &Comparison) -> Check {
     let Comparison { stale, gaps, strays, obstacles, .. } = comparison;
     let refresh =

@@ -6,7 +6,7 @@ use idgen_support::escape::escaped;
 use super::Migration;
 use crate::check::{Check, UNLINKED};
 use crate::schema::{Plan, Role};
-use crate::survey::{self, Reach, roles, zone};
+use crate::survey::{self, Links, Reach, roles, zone};
 use crate::{Error, gate};
 
 impl Migration {
@@ -42,6 +42,26 @@ impl Migration {
             Role::OldIds => "kept the old ids of",
         };
         self.store_declaration(&plan, verb, column).await
+    }
+
+    /// Records the roles of `links` that the plan lacks.
+    ///
+    /// # Errors
+    /// As for [`declare`](Self::declare), or if the plan lacks one of the references.
+    pub(crate) async fn declare_links(&mut self, links: &Links) -> Result<(), Error> {
+        if *links == Links::default() {
+            return Ok(());
+        }
+
+        self.lock_and_reload().await?;
+        let mut plan = self.state.plan.clone();
+        let found = links.apply_to_running(&mut self.session, &mut plan).await?;
+        gate::enforce_findings("declared", &found, &self.options)?;
+
+        if plan == self.state.plan {
+            return Ok(());
+        }
+        self.store_declaration(&plan, "declared", "columns from the answers").await
     }
 
     /// Withdraws the declaration that a column [keeps its old ids](Role::OldIds), so that the mapping

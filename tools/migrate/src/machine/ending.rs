@@ -8,7 +8,7 @@ use crate::engine::{Step, dialect, lookup, mapping};
 use crate::store::Note;
 use crate::survey::shared_ids;
 use crate::survey::text_search::Occasion;
-use crate::{Done, Error, Phase, gate, runner, store, verify};
+use crate::{Check, Done, Error, Phase, gate, runner, store, verify};
 
 /// What becomes of the table of old and new ids when a migration is forgotten.
 #[derive(Clone, Copy, PartialEq)]
@@ -108,6 +108,17 @@ impl Migration {
     /// If the migration has not reached the phase `contracted`, an instance of the app still follows
     /// it, a stored program uses the new names, or the database refuses.
     pub async fn rename(&mut self) -> Result<Vec<Done>, Error> {
+        let checks = self.check_rename().await?;
+
+        // The check of the locks has updated the plan, so build the steps only now.
+        let steps = self.steps_to_rename()?;
+        let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
+        self.note("renamed", &store::json(&(checks, &done))?).await?;
+        Ok(done)
+    }
+
+    /// Fails unless the gate of [`rename`](Self::rename) is open, and returns its checks.
+    pub(crate) async fn check_rename(&mut self) -> Result<Vec<Check>, Error> {
         self.lock_and_reload().await?;
         // Fail before the checks if there is nothing to rename.
         self.steps_to_rename()?;
@@ -123,12 +134,21 @@ impl Migration {
                 .await?,
         );
         gate::enforce("renamed", &checks, &self.options)?;
+        Ok(checks)
+    }
 
-        // The check of the locks has updated the plan, so build the steps only now.
-        let steps = self.steps_to_rename()?;
-        let done = runner::carry_out(&mut self.session, &steps, &self.options).await?;
-        self.note("renamed", &store::json(&(checks, &done))?).await?;
-        Ok(done)
+    /// Whether the migrated key has got its old name back.
+    pub(crate) async fn is_renamed(&mut self) -> Result<bool, Error> {
+        let plan = &self.state.plan;
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        Ok(catalog.column(plan.root(), &plan.key().new).is_none())
+    }
+
+    /// If instances of the app still follow the migration, names them and says what to deploy.
+    pub(crate) async fn remaining_instances(&mut self) -> Result<Option<String>, Error> {
+        let check =
+            gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
+        Ok((!check.open).then_some(check.found))
     }
 
     /// Deletes the record of a migration that has only been planned, or that has ended. The audit
@@ -155,16 +175,15 @@ impl Migration {
     /// Fails if views show a column that still has its new name. Only the migration can rename it, and
     /// without the views, the app would not find it.
     async fn check_renamed_for_views(&mut self) -> Result<(), Error> {
-        let plan = &self.state.plan;
         let Some(viewing) = self.session.sql().viewing() else { return Ok(()) };
-        let schemas = viewing.schemas(&mut self.session, plan).await?;
+        let schemas = viewing.schemas(&mut self.session, &self.state.plan).await?;
         let Some((schema, _)) = schemas.first() else { return Ok(()) };
-
-        let key = plan.key();
-        let catalog = self.session.sql().catalog(&mut self.session).await?;
-        if catalog.column(plan.root(), &key.new).is_none() {
+        if self.is_renamed().await? {
             return Ok(());
         }
+
+        let plan = &self.state.plan;
+        let key = plan.key();
         Err(Error::Schema(format!(
             "the views in {schema} show {new} as {old}, and an app would fail without them; first run \
              `idgen migrate rename {name}`",
@@ -220,6 +239,7 @@ impl Migration {
         let plan = is_repairable.then_some(&self.state.plan);
         let entry = Note::forgotten(&self.options, plan)?;
         store::note(&mut self.session, &self.state.plan.name, &entry).await?;
+        self.options.crash_point("before the state is deleted")?;
         store::remove(&mut self.session, &self.state.plan.name).await
     }
 }

@@ -10,6 +10,7 @@ mod following;
 mod restoration;
 mod start;
 mod text_references;
+mod together;
 mod under_way;
 mod way;
 
@@ -55,6 +56,8 @@ pub struct Migration {
     options: Options,
     /// Whether the operator has accepted `unlinked` for a rollback.
     skips_search_for_new_ids: bool,
+    /// Whether the last phase also renames the new columns: see `together.rs`.
+    renames_in_last_phase: bool,
 }
 
 impl Migration {
@@ -87,8 +90,14 @@ impl Migration {
         sharing::refresh_shared_indexes(&mut session, &mut state.plan).await?;
         let skips_search_for_new_ids =
             text_references::accepts_unlinked_beyond_plan(plan, &options);
-        let mut migration =
-            Self { address: address.into(), session, state, options, skips_search_for_new_ids };
+        let mut migration = Self {
+            address: address.into(),
+            session,
+            state,
+            options,
+            skips_search_for_new_ids,
+            renames_in_last_phase: false,
+        };
         migration.note("planned", &without_password(address)).await?;
         Ok(migration)
     }
@@ -105,7 +114,14 @@ impl Migration {
         refresh(&mut session, &mut state).await?;
 
         let skips_search_for_new_ids = text_references::accepts_unlinked(&options);
-        Ok(Self { address: address.into(), session, state, options, skips_search_for_new_ids })
+        Ok(Self {
+            address: address.into(),
+            session,
+            state,
+            options,
+            skips_search_for_new_ids,
+            renames_in_last_phase: false,
+        })
     }
 
     /// The names and phases of all migrations in a database.
@@ -135,6 +151,10 @@ impl Migration {
     #[must_use]
     pub fn plan(&self) -> &Plan {
         &self.state.plan
+    }
+
+    pub(crate) fn state(&self) -> &MigrationState {
+        &self.state
     }
 
     /// Enters the next phase. This runs the phase's checks (its *gate*), changes the schema, fills
@@ -193,6 +213,11 @@ impl Migration {
         // The steps of `verified` show the new ids to apps, so the verification comes first.
         if to == Phase::Verified {
             self.verify_ids(&mut evidence).await?;
+        }
+
+        if to.is_destructive() && self.renames_in_last_phase {
+            self.contract_and_rename(&entering, &mut evidence).await?;
+            return Ok(evidence);
         }
 
         self.mark_under_way_and_run(&entering, &mut evidence).await?;
@@ -256,14 +281,17 @@ impl Migration {
     /// The checks that read every table are slow. They run last, and only if all other checks have
     /// passed or were accepted.
     async fn run_gate(&mut self, from: Phase, to: Phase) -> Result<Vec<Check>, Error> {
-        let Self { session, state, options, .. } = self;
+        let Self { session, state, options, renames_in_last_phase, .. } = self;
         let began = options.clock.monotonic();
         let mut checks = loop {
             let waited = options.clock.monotonic().saturating_sub(began);
-            let checks = match to > from {
+            let mut checks = match to > from {
                 true => gate::checks_for_advance(session, state, to, options).await?,
                 false => gate::checks_for_rollback(session, state, options).await?,
             };
+            if to.is_destructive() && *renames_in_last_phase {
+                gate::adapt_to_rename(session, &state.plan, &mut checks).await?;
+            }
 
             let Some(reason) = gate::reason_to_wait(&checks, options) else { break checks };
             if waited >= options.gate_patience {
@@ -278,6 +306,15 @@ impl Migration {
             checks.extend(gate::run_row_checks(session, state, &asked).await?);
         }
         Ok(checks)
+    }
+
+    /// Fails unless the gate of the next phase is open. Waits as [`advance`](Self::advance) does.
+    pub(crate) async fn check_next_gate(&mut self) -> Result<(), Error> {
+        self.lock_and_reload().await?;
+        self.state.plan.check_intact()?;
+        let to = self.next()?;
+        let checks = self.run_gate(self.state.phase, to).await?;
+        gate::enforce(to.name(), &checks, &self.options)
     }
 
     /// Runs the checks for entering the next phase, and stores the results in the audit trail. Each

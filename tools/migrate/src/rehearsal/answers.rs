@@ -3,9 +3,10 @@
 
 use std::collections::HashMap;
 
-use crate::schema::Kind;
+use crate::engine::mapping;
+use crate::schema::{Kind, Plan};
 use crate::session::{Row, Session};
-use crate::{Error, Migration, plural};
+use crate::{Error, plural};
 
 /// The maximum number of rows whose values are compared. For a longer answer, only the row count
 /// is.
@@ -128,11 +129,12 @@ pub(super) async fn ask(
 
 /// Replaces each new id in the answers with its old id, also inside a longer text.
 pub(super) async fn restore_ids(
-    migration: &mut Migration,
+    session: &mut Session,
+    plan: &Plan,
     answers: &mut [Answer],
 ) -> Result<(), Error> {
-    let is_uuid = migration.plan().target.is_uuid();
-    let is_binary = migration.plan().key().column.kind == Kind::Bytes;
+    let is_uuid = plan.target.is_uuid();
+    let is_binary = plan.key().column.kind == Kind::Bytes;
     let is_gap =
         |c: char| if is_uuid { !c.is_ascii_hexdigit() && c != '-' } else { !c.is_ascii_digit() };
 
@@ -151,7 +153,7 @@ pub(super) async fn restore_ids(
         }
         Ok(())
     };
-    migration.export(&mut keep).await?;
+    mapping::pairs(session, plan, &mut keep).await?;
 
     for cell in cells {
         let mut restored = String::new();

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{Rehearsal, gets_new_ids};
-use crate::engine::{dialect, keeps_value_condition};
+use crate::engine::{Dialect, keeps_value_condition};
 use crate::schema::{Plan, Table, full_name};
 use crate::session::{Row, Session};
 use crate::{Error, plural};
@@ -61,7 +61,7 @@ impl Digest {
 }
 
 /// Reads every table. The migrated ids are left to the gates, which compare each of them.
-pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents, Error> {
+pub(super) async fn read(session: &mut Session, plans: &[Plan]) -> Result<Contents, Error> {
     let sql = session.sql();
     let catalog = sql.catalog(session).await?;
 
@@ -69,7 +69,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
     for (table, column) in catalog.all_columns() {
         let name = full_name(table);
         let (_, digest) = tables.entry(name).or_insert_with(|| (table, Digest::default()));
-        if let Some(expression) = compared_values(plan, table, &column.name) {
+        if let Some(expression) = compared_values(sql, plans, table, &column.name) {
             digest.columns.insert(column.name.clone(), Values { expression, ..Values::default() });
         }
     }
@@ -101,12 +101,17 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents,
 }
 
 /// Returns SQL for those values of a column that the migration must preserve, if it has any.
-fn compared_values(plan: &Plan, table: &Table, column: &str) -> Option<String> {
-    let sql = dialect(plan.engine);
+fn compared_values(
+    sql: &dyn Dialect,
+    plans: &[Plan],
+    table: &Table,
+    column: &str,
+) -> Option<String> {
     let quoted = sql.quote(column);
-    if !gets_new_ids(plan, &format!("{}.{column}", full_name(table))) {
+    let name = format!("{}.{column}", full_name(table));
+    let Some(plan) = plans.iter().find(|plan| gets_new_ids(plan, &name)) else {
         return Some(quoted);
-    }
+    };
 
     // The ids of other tables move into a column of another type, so they are compared as text.
     let mut carriers = plan.carriers_of(plan.table_number(table)?);

@@ -9,18 +9,20 @@ mod answers;
 mod contents;
 mod objects;
 mod proof;
+mod run;
 
 use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::check::{CONVERSION, INSTANCES, Rule};
-use crate::engine::{Blocking, dialect, statements};
-use crate::schema::{Plan, Risk, full_name};
+use crate::check::INSTANCES;
+use crate::engine::{dialect, statements};
+use crate::rollout::{Request, ViewAnswers};
+use crate::schema::{Plan, full_name};
 use crate::session::{Session, file_of, shortened};
-use crate::survey::{Links, Wish, survey_with};
-use crate::{Error, Migration, Options, Phase};
+use crate::{Error, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
+use run::Run;
 
 /// The pause between the two runs before the migration. It is long enough for a timestamp in whole
 /// seconds to change, so that such a column is recognized as varying.
@@ -55,8 +57,8 @@ pub struct Difference {
 }
 
 impl Rehearsal {
-    /// Runs all phases on the database `copy`, and gives the new columns the old names. That cannot
-    /// be undone. `real` serves only to prove that the copy is another database.
+    /// Runs a [rollout](crate::rollout) on the database `copy`, gives the new columns the old names, and
+    /// drops the views. That cannot be undone. `real` serves only to prove that the copy is another database.
     ///
     /// `probes` holds statements of the app, separated by semicolons. One session runs them before
     /// the migration and after each phase, and rolls them back.
@@ -68,10 +70,10 @@ impl Rehearsal {
     pub async fn run(
         real: &str,
         copy: &str,
-        wish: &Wish,
-        links: &Links,
+        requests: &[Request],
+        views: &ViewAnswers,
         probes: &str,
-        mut options: Options,
+        options: Options,
     ) -> Result<Self, Error> {
         proof::check_apart(real, copy).await?;
         if !options.accepted.iter().any(|name| name == INSTANCES) {
@@ -80,58 +82,47 @@ impl Rehearsal {
         let mut app = Session::connect(copy).await?;
         let probes = statements(dialect(app.engine()).facts().syntax, probes)?;
         let mut session = Session::connect(copy).await?;
-        let plan = survey_with(&mut session, wish, links, &*options.clock).await?;
-        let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
-        let stops =
-            stops.filter(|finding| finding.is_firm() || !options.accepted.contains(&finding.name));
-        let obstacles = stops.map(|finding| format!("{finding} ({})", finding.name)).collect();
-        let mut report = Self { obstacles, ..Self::default() };
+        let mut run = Run::plan(copy, requests, views, options).await?;
+        let plans = run.plans.clone();
+        let mut report = Self::default();
 
         // Record the state before. Asking twice shows which answers vary by themselves.
-        let mut questions = report.questions(&mut session, &plan).await?;
+        let mut questions = report.questions(&mut session, &plans).await?;
         let first_probe = questions.len();
         questions.extend(probes.iter().map(|sql| Question {
             object: format!("probe `{}`", shortened(sql)),
             sql: (*sql).into(),
         }));
-        let objects = objects::read(&mut session, &plan).await?;
+        let objects = objects::read(&mut session, &plans).await?;
         let first = ask(&mut app, &questions).await?;
         tokio::time::sleep(PAUSE).await;
         let before = ask(&mut app, &questions).await?;
-        let contents = contents::read(&mut session, &plan).await?;
+        let contents = contents::read(&mut session, &plans).await?;
 
-        // Migrate the copy. Accept findings and failed checks, so that one run reports all
-        // obstacles.
-        for rule in [Rule::Finding, Rule::NeedsApp, Rule::RehearsalAccepts] {
-            options.accepted.extend(rule.names().map(String::from));
-        }
-        options.gate_patience = options.gate_patience.max(options.patience);
-        let mut migration = Migration::begin(copy, &plan, options).await?;
-        let mut set_aside = Vec::new();
         let mut failures = vec![None; questions.len()];
-        for phase in plan.phases().skip(1) {
-            report.enter(&mut migration, &mut session, phase, &mut set_aside).await?;
+        while let Some(phase) = run.enter_next_phase(&mut session).await? {
             // Skip the probes while they would fail through our own doing: when views or triggers
             // are dropped, and between the last phase and the rename.
-            if set_aside.is_empty() && !phase.is_destructive() {
+            if run.set_aside.is_empty() && !phase.is_destructive() {
                 let answers = ask(&mut app, &questions[first_probe..]).await?;
                 keep_first_failures(&mut failures[first_probe..], answers, phase);
             }
         }
 
-        let has_new_ids = plan.has_phase(Phase::Swapped);
-        if has_new_ids {
-            migration.rename().await?;
+        report.obstacles = run.obstacles;
+        for object in run.set_aside {
+            if let Err(error) = session.run(&object.create).await {
+                let after = format!("cannot be created again: {error}");
+                report.add_difference(&object.what, "exists".into(), after);
+            }
         }
-        report.create_again(&mut session, set_aside).await;
 
         // Compare the state afterwards.
-        contents::compare(&mut report, &contents, &contents::read(&mut session, &plan).await?);
+        contents::compare(&mut report, &contents, &contents::read(&mut session, &plans).await?);
         let mut after = ask(&mut app, &questions).await?;
-        if has_new_ids {
-            // Translate the new ids in the answers back to old ids, so that equal rows compare as
-            // equal.
-            answers::restore_ids(&mut migration, &mut after).await?;
+        // Translate the new ids in the answers back to old ids, so that equal rows compare as equal.
+        for plan in &run.replacing {
+            answers::restore_ids(&mut session, plan, &mut after).await?;
         }
         for (at, failure) in failures.into_iter().enumerate() {
             report.compare_answers(
@@ -140,7 +131,7 @@ impl Rehearsal {
                 failure,
             );
         }
-        let later_objects = objects::read(&mut session, &plan).await?;
+        let later_objects = objects::read(&mut session, &plans).await?;
         report.differences.extend(objects::differences(objects, &later_objects));
         Ok(report)
     }
@@ -172,12 +163,12 @@ impl Rehearsal {
     async fn questions(
         &mut self,
         session: &mut Session,
-        plan: &Plan,
+        plans: &[Plan],
     ) -> Result<Vec<Question>, Error> {
         let mut questions = Vec::new();
-        for callable in dialect(plan.engine).facts().rehearsing.read_callables(session).await? {
+        for callable in session.sql().facts().rehearsing.read_callables(session).await? {
             // An argument may be an id, so it means the same afterwards only if the ids stay.
-            let is_comparable = callable.argument_count == 0 || plan.widens();
+            let is_comparable = callable.argument_count == 0 || plans.iter().all(Plan::widens);
             let object = callable.what;
             match callable.call_sql {
                 Some(sql) if is_comparable => questions.push(Question { object, sql }),
@@ -187,53 +178,6 @@ impl Rehearsal {
             }
         }
         Ok(questions)
-    }
-
-    /// Enters a phase. If that fails, drops views and triggers as the operator would, and tries once more.
-    async fn enter(
-        &mut self,
-        migration: &mut Migration,
-        session: &mut Session,
-        phase: Phase,
-        set_aside: &mut Vec<Blocking>,
-    ) -> Result<(), Error> {
-        let evidence = match migration.advance().await {
-            Err(error) if phase >= Phase::Swapped && set_aside.is_empty() => {
-                let blocking = session.sql().facts().rehearsing.blocking;
-                *set_aside = blocking(session, migration.plan()).await?;
-                if set_aside.is_empty() {
-                    return Err(error);
-                }
-
-                // The list is in the order of creation. A view may depend on an earlier one, so
-                // drop the last first.
-                for object in set_aside.iter().rev() {
-                    session.run(&object.drop).await?;
-                }
-                let names: Vec<_> = set_aside.iter().map(|object| object.what.as_str()).collect();
-                self.obstacles
-                    .push(format!("{error}; the rehearsal set aside {}", names.join(", ")));
-                migration.advance().await?
-            }
-            entered => entered?,
-        };
-
-        // Every gate repeats the plan's `conversion` finding, which is an obstacle already.
-        let closed = evidence.checks.iter().filter(|check| {
-            !check.open && check.name != CONVERSION && !Rule::NeedsApp.applies_to(check.name)
-        });
-        self.obstacles.extend(closed.map(|check| format!("{} ({})", check.found, check.name)));
-        Ok(())
-    }
-
-    /// Creates the objects that `enter` has dropped. A failure counts as a difference.
-    async fn create_again(&mut self, session: &mut Session, set_aside: Vec<Blocking>) {
-        for object in set_aside {
-            if let Err(error) = session.run(&object.create).await {
-                let after = format!("cannot be created again: {error}");
-                self.add_difference(&object.what, "exists".into(), after);
-            }
-        }
     }
 
     /// Compares the answer `after` the migration with the one `before` it. Columns that already

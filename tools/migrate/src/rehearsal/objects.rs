@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Difference, gets_new_ids};
 use crate::Error;
-use crate::engine::dialect;
-use crate::schema::{KEY, Plan, TableId, full_name};
+use crate::schema::{Carrier, Plan, TableId, full_name};
 use crate::session::Session;
 
 /// The objects of a catalog, by the names that the report gives them.
@@ -24,21 +23,22 @@ impl Object {
     }
 }
 
-pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, Error> {
-    let sql = dialect(plan.engine);
+pub(super) async fn read(session: &mut Session, plans: &[Plan]) -> Result<Objects, Error> {
+    let sql = session.sql();
     let catalog = sql.catalog(session).await?;
     let mut objects = Objects::new();
     let name = |table: TableId| full_name(&catalog.tables[table]);
 
     for (table, column) in &catalog.columns {
         let whole = &catalog.tables[catalog.top_level_table(*table)];
-        let carrier = plan.carriers.iter().position(|carrier| {
+        let is_this = |plan: &Plan, carrier: &Carrier| {
             carrier.column.name == column.name && plan.tables[carrier.table].is_same(whole)
-        });
-        let is_new_key = carrier == Some(KEY) && !plan.widens();
+        };
+        let holds_ids = plans.iter().any(|plan| plan.carriers.iter().any(|own| is_this(plan, own)));
+        let is_new_key = plans.iter().any(|plan| is_this(plan, plan.key()) && !plan.widens());
 
         for (part, text, is_planned) in [
-            ("type", column.sql_type.as_str(), carrier.is_some()),
+            ("type", column.sql_type.as_str(), holds_ids),
             ("default", column.default.as_deref().unwrap_or("none"), is_new_key),
             ("nullability", if column.nullable { "NULL" } else { "NOT NULL" }, is_new_key),
         ] {
@@ -74,7 +74,8 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
     for object in sql.facts().rehearsing.read_objects(session).await? {
         // Skip an object that belongs to a replaced column, since it is meant to go with that
         // column.
-        if !object.owning_column.is_some_and(|column| gets_new_ids(plan, &column)) {
+        let is_replaced = |column: String| plans.iter().any(|plan| gets_new_ids(plan, &column));
+        if !object.owning_column.is_some_and(is_replaced) {
             objects.insert(object.what, Object::lasting(object.definition.unwrap_or_default()));
         }
     }

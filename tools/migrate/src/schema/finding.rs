@@ -11,9 +11,10 @@ use crate::check::{
     CASCADES, COLUMN_ORDER, CONVERSION, DEFERRED_KEY, LATE, LOCKED, LOOKUP, LOST, ON_UPDATE, ORM,
     OUTLYING, OUTSIDE, REUSE, ROWID, Rule, SHARED_IDS, TIMES, TYPES, UNLINKED,
 };
+use crate::object::Subject;
 
 /// A problem or a notable fact that was found while planning a migration.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 pub struct Finding {
     /// How serious the finding is.
     pub risk: Risk,
@@ -23,6 +24,16 @@ pub struct Finding {
     /// migration.
     #[serde(default)]
     pub name: String,
+    /// What `what` says about each object. Empty if it names none, and in a stored plan.
+    #[serde(skip)]
+    pub(crate) subjects: Vec<Subject>,
+}
+
+/// Ignores the subjects, so that a finding equals its stored copy.
+impl PartialEq for Finding {
+    fn eq(&self, other: &Self) -> bool {
+        (self.risk, &self.what, &self.name) == (other.risk, &other.what, &other.name)
+    }
 }
 
 impl Finding {
@@ -56,12 +67,12 @@ impl Finding {
 
     /// Something that the operator only needs to know.
     pub(crate) fn note(what: impl Into<String>) -> Self {
-        Self { risk: Risk::Note, what: what.into(), name: String::new() }
+        Self { risk: Risk::Note, what: what.into(), name: String::new(), subjects: Vec::new() }
     }
 
     /// Something that the operator has to do.
     pub(crate) fn care(what: impl Into<String>) -> Self {
-        Self { risk: Risk::Care, what: what.into(), name: String::new() }
+        Self { risk: Risk::Care, what: what.into(), name: String::new(), subjects: Vec::new() }
     }
 
     /// A finding that stops the migration until its cause is removed, or until the operator accepts
@@ -69,7 +80,12 @@ impl Finding {
     pub(crate) fn stop(name: &str, what: impl Into<String>) -> Self {
         let is_known = Rule::Firm.applies_to(name) || Rule::Finding.applies_to(name);
         debug_assert!(is_known, "{name} is not listed as a finding");
-        Self { risk: Risk::Stop, what: what.into(), name: name.into() }
+        Self { risk: Risk::Stop, what: what.into(), name: name.into(), subjects: Vec::new() }
+    }
+
+    /// Names the one object that the finding is about.
+    pub(crate) fn about(self, object: &str) -> Self {
+        Self { subjects: vec![Subject::of_message(Some(object), &self.what)], ..self }
     }
 }
 

@@ -1,8 +1,8 @@
 //! What the operator has accepted. Later gates let the same object pass, but still report new ones.
 
 use super::{Finding, Plan};
-use crate::check::Check;
-use crate::object::Object;
+use crate::check::{Check, Rule};
+use crate::object::{Object, Subject};
 
 /// A problem with one object, which the operator has to accept only once.
 #[derive(Clone, Debug)]
@@ -21,16 +21,24 @@ impl Question {
 
     /// Returns the failed check with which a gate asks this question.
     pub(crate) fn into_check(self) -> Check {
-        Check { object: Some(self.object), ..Check::new(self.check, false, self.text) }
+        let subjects = vec![self.subject()];
+        Check { object: Some(self.object), subjects, ..Check::new(self.check, false, self.text) }
+    }
+
+    pub(crate) fn subject(&self) -> Subject {
+        // One key of a file of answers cannot hold both an answer and a list of objects.
+        let whole = Rule::AnsweredPerObject.applies_to(self.check).then(|| "all tables".into());
+        Subject::of_message(self.object.name().or(whole).as_deref(), &self.text)
     }
 }
 
 impl Plan {
     /// Adds a finding that stops the migration, and records its object as accepted. The caller
     /// enforces the plan's findings before it stores the plan.
-    pub(crate) fn ask(&mut self, Question { check, object, text }: Question) {
-        self.accept(check, object);
-        self.findings.push(Finding::stop(check, text));
+    pub(crate) fn ask(&mut self, question: Question) {
+        let subjects = vec![question.subject()];
+        self.accept(question.check, question.object);
+        self.findings.push(Finding { subjects, ..Finding::stop(question.check, question.text) });
     }
 
     pub(crate) fn accept(&mut self, check: &'static str, object: Object) {

@@ -18,7 +18,7 @@ pub(crate) use ledger::{
     insert_chunk_sql, insert_chunks,
 };
 pub use trail::Entry;
-pub(crate) use trail::{Forgotten, Note, forgotten, migration_names, note, trail};
+pub(crate) use trail::{Forgotten, Note, forgotten, has_finished, migration_names, note, trail};
 
 use serde::{Deserialize, Serialize};
 
@@ -67,6 +67,18 @@ pub(crate) enum Activity {
 }
 
 impl MigrationState {
+    /// Returns the state that a migration with this plan has when it begins.
+    pub(crate) fn planned(plan: Plan) -> Self {
+        Self {
+            phase: Phase::Planned,
+            version: 0,
+            paused: false,
+            plan,
+            under_way: None,
+            steps_millis: (0, 0),
+        }
+    }
+
     pub(crate) fn activity(&self) -> Activity {
         match self.under_way {
             None => Activity::Idle,
@@ -364,38 +376,60 @@ pub(crate) async fn apply_transition(
     to: &Transition<'_>,
     why: &Note,
 ) -> Result<MigrationState, Error> {
-    let Transition { phase, under_way, plan, resets_shadow_reads } = *to;
-    let state = session.sql().own_name("state");
-    let now = session.sql().facts().now;
-
-    let mut set = format!("UPDATE {state} SET phase = ?, under_way = ?, plan = ?");
-    // Record when the steps of a phase change begin, and when they end.
-    match (seen.under_way, under_way) {
-        (None, Some(_)) => {
-            set += &format!(
-                ", steps_began = CASE WHEN steps_ended > {now} - {MERGE_GAP_MILLIS} THEN steps_began ELSE {now} END"
-            );
-        }
-        (Some(_), None) => set += &format!(", steps_ended = {now}"),
-        _ => {}
-    }
-    let values =
-        [phase.name().into(), under_way.map(Phase::name).into(), format::write(plan)?.into()];
-
+    let change = Change { seen, to, why };
     session.run(session.sql().facts().begin).await?;
-    let done = match compare_and_set(session, &set, &values, &plan.name, seen.version, why).await {
-        Ok(()) if resets_shadow_reads => instances::reset_shadow_reads(session, &plan.name).await,
-        done => done,
-    };
+    let done = change.write(session).await;
     session.commit_or_roll_back(done).await?;
+    Ok(change.result())
+}
 
-    Ok(MigrationState {
-        phase,
-        under_way,
-        version: seen.version + 1,
-        plan: plan.clone(),
-        ..seen.clone()
-    })
+/// The arguments of [`apply_transition`], for a caller that has a transaction of its own.
+pub(crate) struct Change<'a> {
+    pub(crate) seen: &'a MigrationState,
+    pub(crate) to: &'a Transition<'a>,
+    pub(crate) why: &'a Note,
+}
+
+impl Change<'_> {
+    /// Stores the change. The caller must have begun a transaction.
+    pub(crate) async fn write(&self, session: &mut Session) -> Result<(), Error> {
+        let Self { seen, to, why } = *self;
+        let Transition { phase, under_way, plan, resets_shadow_reads } = *to;
+        let state = session.sql().own_name("state");
+        let now = session.sql().facts().now;
+
+        let mut set = format!("UPDATE {state} SET phase = ?, under_way = ?, plan = ?");
+        // Record when the steps of a phase change begin, and when they end.
+        match (seen.under_way, under_way) {
+            (None, Some(_)) => {
+                set += &format!(
+                    ", steps_began = CASE WHEN steps_ended > {now} - {MERGE_GAP_MILLIS} THEN steps_began ELSE {now} END"
+                );
+            }
+            (Some(_), None) => set += &format!(", steps_ended = {now}"),
+            _ => {}
+        }
+        let values =
+            [phase.name().into(), under_way.map(Phase::name).into(), format::write(plan)?.into()];
+
+        compare_and_set(session, &set, &values, &plan.name, seen.version, why).await?;
+        if resets_shadow_reads {
+            instances::reset_shadow_reads(session, &plan.name).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the state once the transaction has committed.
+    pub(crate) fn result(&self) -> MigrationState {
+        let Transition { phase, under_way, plan, .. } = *self.to;
+        MigrationState {
+            phase,
+            under_way,
+            version: self.seen.version + 1,
+            plan: plan.clone(),
+            ..self.seen.clone()
+        }
+    }
 }
 
 /// Runs the update `set` on the record `name`, provided that the stored version still equals

@@ -129,6 +129,18 @@ pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry
     Ok(session.rows_as(&query, &[name.into()]).await?.into_iter().map(entry).collect())
 }
 
+/// Whether the latest migration of this name has passed its last phase.
+pub(crate) async fn has_finished(session: &mut Session, name: &str) -> Result<bool, Error> {
+    if !is_prepared(session).await? {
+        return Ok(false);
+    }
+
+    let is_begin_or_end =
+        |entry: &&Entry| entry.event == Phase::Planned.name() || entry.enters(Phase::Contracted);
+    let trail = trail(session, name).await?;
+    Ok(trail.iter().rfind(is_begin_or_end).is_some_and(|entry| entry.enters(Phase::Contracted)))
+}
+
 /// What remains of a migration that was forgotten after its last phase.
 pub(crate) enum Forgotten {
     WithPlan(Box<Plan>),

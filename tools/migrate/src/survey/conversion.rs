@@ -36,6 +36,7 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<F
         findings.push(match describe_changes(session, plan, carrier).await? {
             Some(changes) => {
                 Finding::stop(CONVERSION, format!("{changes}: {}", advice_to_exclude(plan, carrier)))
+                    .about(&name(plan, carrier))
             }
             None => Finding::care(format!(
                 "{} becomes an INT column, which stores a later id such as '007' as 7: make sure that \
@@ -70,7 +71,8 @@ pub(crate) async fn checks(
         } else {
             advice_to_copy(plan, carrier)
         };
-        checks.push(Check::new(CONVERSION, false, format!("{changes}: {advice}")));
+        let check = Check::new(CONVERSION, false, format!("{changes}: {advice}"));
+        checks.push(check.about(Some(&name(plan, carrier))));
     }
     Ok(checks)
 }

@@ -3,10 +3,12 @@
 //!
 //! The operator *declares* a column that the migration is to change. Any other gets a `Role`.
 
-use super::column_names::{exactly_one, full_name, has_name, matching, split_type};
+use idgen_core::shell::quoted;
+
+use super::column_names::{exactly_one, full_name, has_name, matching, shortest_name, split_type};
 use super::polymorphic::Meaning;
 use super::sample::is_text;
-use super::{roles, text_references, wrong_table};
+use super::{roles, sharing, text_references, wrong_table};
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{
@@ -66,6 +68,42 @@ impl Declaration {
             of_type == format!(":{type_column}={value}")
         })
     }
+
+    /// Fails unless the running migration replaces the ids in exactly the rows of this declaration.
+    fn check_planned(&self, catalog: &Catalog, plan: &Plan) -> Result<(), Error> {
+        let (table, column) = find_declarable_column(catalog, &self.column)?;
+        let table = &catalog.tables[table];
+
+        let is_planned = carrier_of(plan, table, column).is_some_and(|carrier| {
+            match (plan.declared(carrier).and_then(|declared| declared.when), &self.of_type) {
+                (Some((types, values)), Some(own)) => {
+                    types.name == own.type_column && values.contains(&own.value)
+                }
+                (None, None) => true,
+                // A widening changes the whole column.
+                _ => plan.widens(),
+            }
+        });
+        if is_planned {
+            return Ok(());
+        }
+
+        let mut name = shortest_name(catalog, table, column);
+        if let Some(DeclaredType { type_column, value }) = &self.of_type {
+            name += &format!(":{type_column}={value}");
+        }
+        Err(Error::Schema(format!(
+            "{name} is declared as a reference, but the migration {} was started without that; \
+             first run `idgen migrate adopt {} --reference {}`",
+            plan.name,
+            quoted(&plan.name),
+            quoted(&name)
+        )))
+    }
+}
+
+fn carrier_of<'a>(plan: &'a Plan, table: &Table, column: &Column) -> Option<&'a Carrier> {
+    plan.carriers_of(plan.table_number(table)?).find(|carrier| carrier.column.name == column.name)
 }
 
 impl Links {
@@ -155,6 +193,65 @@ impl Links {
         let references = self.declared.iter().map(|declaration| &declaration.column);
         let others = self.roles.iter().map(|(name, _)| name);
         references.chain(others).any(|name| has_name(table, column, name))
+    }
+
+    /// Gives the columns of a running migration their roles. Returns findings as `roles::declare` does.
+    /// Fails if the plan lacks one of the references, which only an adoption can add.
+    pub(crate) async fn apply_to_running(
+        &self,
+        session: &mut Session,
+        plan: &mut Plan,
+    ) -> Result<Vec<Finding>, Error> {
+        let catalog = &session.sql().catalog(session).await?;
+        let others = sharing::other_migrations(session, &plan.name).await?;
+
+        // A pattern skips columns with a foreign key, but a migration may have dropped that by now.
+        let had_foreign_key = |table: &Table, column: &Column| {
+            let mut plans = others.iter().map(|other| &other.plan).chain([&*plan]);
+            plans.any(|plan| {
+                carrier_of(plan, table, column)
+                    .is_some_and(|carrier| plan.declared(carrier).is_none())
+            })
+        };
+        for declaration in &self.expanded(catalog, had_foreign_key)?.declared {
+            declaration.check_planned(catalog, plan)?;
+        }
+
+        let mut findings = Vec::new();
+        for (name, role) in &self.roles {
+            self.check_pattern_agrees(catalog, plan, name, *role)?;
+            findings.extend(roles::declare(session, catalog, plan, name, *role).await?);
+        }
+        Ok(findings)
+    }
+
+    /// Fails if `name` is a pattern, and one of its columns already has another role. A pattern never
+    /// replaces a role, so the operator's answer would be ignored.
+    fn check_pattern_agrees(
+        &self,
+        catalog: &Catalog,
+        plan: &Plan,
+        name: &str,
+        role: Role,
+    ) -> Result<(), Error> {
+        let (pattern, of_type) = split_type(name);
+        for (table, column) in matching(catalog, pattern)?.unwrap_or_default() {
+            let has_own_answer = self.roles.iter().any(|(name, _)| {
+                let (name, own_type) = split_type(name);
+                own_type == of_type && has_name(table, column, name)
+            });
+            let roles = plan.roles_of(&full_name(table, column));
+            let differs = roles.iter().any(|&(own, planned)| own == of_type && planned != role);
+
+            if differs && !has_own_answer {
+                return Err(Error::Schema(format!(
+                    "{}{of_type} has another declaration in the running migration than {name}; give \
+                     it an answer of its own",
+                    shortest_name(catalog, table, column)
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns each declared column as its table's id in the catalog, and its name.
@@ -356,7 +453,7 @@ async fn wrong_types(
                 // right spelling, so a warning is enough. But that search skips a dismissed column.
                 let is_dismissed = roles::is_excluded(plan, &full_name(table, &carrier.column), "");
                 findings.push(if is_dismissed {
-                    Finding::stop(TYPES, what)
+                    Finding::stop(TYPES, what).about(&name)
                 } else {
                     Finding::care(what)
                 });

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::sharing;
 use crate::Error;
-use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
+use crate::check::{Check, DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{Fate, Loss, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::object::Object;
 use crate::schema::{
@@ -204,7 +204,7 @@ pub(crate) async fn unreplaced_indexes(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<Check>, Error> {
     // A copy of a whole table keeps all its indexes.
     if plan.table_copies().is_some() {
         return Ok(Vec::new());
@@ -236,14 +236,16 @@ pub(crate) async fn unreplaced_indexes(
             if !rules.iter().any(replaces) {
                 let rewrite = |shape| Twin::rewrite(dialect(plan.engine), plan, number, shape);
                 let twin = index.shape.as_deref().map(rewrite);
-                found.push(format!(
+                let what = format!(
                     "index {name} of {table} is dropped with the old ids, and rows would no longer be \
                      kept unique: create a matching index on {columns}, or accept the loss{draft}",
                     draft = draft(plan, &index.in_plan(number), twin),
                     name = index.name,
                     table = table.name,
                     columns = plan.twins(number, &index.columns).join(", ")
-                ));
+                );
+                let object = format!("{} of {}", index.name, table.name);
+                found.push(Check::new(LOST, false, what).about(Some(&object)));
             }
         }
     }
@@ -274,6 +276,7 @@ pub(super) fn compares_differently(plan: &Plan, index: &Index) -> Finding {
     let what = "compares old ids with an operator class or a collation, but its copy on the new \
         ids has neither";
     Finding::stop(LOST, format!("index {name} of {table} {what}"))
+        .about(&format!("{name} of {table}"))
 }
 
 /// Adds findings about what depends on the old columns.

@@ -142,6 +142,17 @@ pub async fn survey_with(
     links: &Links,
     clock: &dyn Clock,
 ) -> Result<Plan, Error> {
+    survey_beside(session, wish, links, &[], clock).await
+}
+
+/// Like [`survey_with`], for a migration that will begin after those with the plans `beside`.
+pub(crate) async fn survey_beside(
+    session: &mut Session,
+    wish: &Wish,
+    links: &Links,
+    beside: &[&Plan],
+    clock: &dyn Clock,
+) -> Result<Plan, Error> {
     let catalog = session.sql().catalog(session).await?;
     let root = find_table(session, &catalog, &wish.table).await?;
     let key = find_key(&catalog, root, wish.key.as_deref())?;
@@ -239,7 +250,7 @@ pub async fn survey_with(
     if let Ok(Some(question)) = reuse::question(session, &plan).await {
         plan.ask(question);
     }
-    if let Ok(Some(question)) = shared_ids::question(session, &catalog, &plan).await {
+    if let Ok(Some(question)) = shared_ids::question(session, &catalog, &plan, beside).await {
         plan.ask(question);
     }
     if let Some(question) = column_order::question(&catalog, &plan) {
@@ -282,6 +293,19 @@ pub(crate) async fn locate(
         return Err(Error::Schema(format!("{table} {what}")));
     }
     Ok((catalog.tables[root].clone(), find_key(&catalog, root, key)?))
+}
+
+/// Finds a table as the operator has written it, and returns its name without the schema.
+pub(crate) async fn table_name(session: &mut Session, written: &str) -> Result<String, Error> {
+    let catalog = session.sql().catalog(session).await?;
+    Ok(catalog.tables[find_table(session, &catalog, written).await?].name.clone())
+}
+
+/// Whether the operator can mean this table by `written`.
+pub(crate) fn is_name_of(written: &str, table: &Table) -> bool {
+    let mut readings = interpretations(written).into_iter();
+    readings
+        .any(|(schema, name)| name == table.name && (schema.is_none() || schema == table.schema))
 }
 
 async fn find_table(

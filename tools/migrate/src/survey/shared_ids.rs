@@ -56,17 +56,37 @@ pub(crate) async fn record(
     store::note(session, &plan.name, &entry).await
 }
 
-/// Asks for a decision if something else could generate the plan's ids for another table.
+/// Returns the target of the latest migration of this name, if it has finished and was forgotten.
+pub(crate) async fn target_of_finished(
+    session: &mut Session,
+    name: &str,
+) -> Result<Option<Target>, Error> {
+    if !store::has_finished(session, name).await? {
+        return Ok(None);
+    }
+    if let Some(Forgotten::WithPlan(plan)) = store::forgotten(session, name).await? {
+        return Ok(Some(plan.target));
+    }
+
+    let trail = store::trail(session, name).await?;
+    let Some(used) = trail.iter().rfind(|entry| entry.event == USED) else { return Ok(None) };
+    Ok(Some(store::parsed::<Usage>(&used.detail)?.target))
+}
+
+/// Asks for a decision if something else could generate the plan's ids for another table. That includes
+/// the plans `beside` it, which have not begun yet.
 pub(crate) async fn question(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
+    beside: &[&Plan],
 ) -> Result<Option<Question>, Error> {
     if !reuse::can_repeat_ids(plan) {
         return Ok(None);
     }
 
-    let usages = usages(session, catalog, plan).await?;
+    let mut usages = usages(session, catalog, plan).await?;
+    usages.extend(beside.iter().map(|plan| Usage::of(plan)));
     if usages.iter().any(|usage| usage.allows_shared_ids) {
         return Ok(None);
     }

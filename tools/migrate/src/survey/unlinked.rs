@@ -25,7 +25,7 @@ use super::sample::{
 use super::{sharing, text_references};
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
-use crate::object::Object;
+use crate::object::{Object, Subject};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Role, Table};
 use crate::session::Session;
 use crate::store::MigrationState;
@@ -35,6 +35,8 @@ use crate::{Error, Phase};
 pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
     pub(crate) name: String,
+    /// The same without a shell's quotes, for a file of answers.
+    bare_name: String,
     /// The full name, without quotes.
     pub(crate) full_name: String,
     /// The pattern for all columns of this name. `None` for one type of a column.
@@ -47,6 +49,13 @@ pub(crate) struct Suspect {
     may_be_history: bool,
     /// What the operator can do about it at the last gate.
     pub(crate) late_advice: String,
+}
+
+impl Suspect {
+    pub(crate) fn subject(&self, advice: &str) -> Subject {
+        let fact = format!("{} {}", self.bare_name, self.why);
+        Subject { object: Some(self.bare_name.clone()), fact, advice: advice.into() }
+    }
 }
 
 /// What the values of a column show.
@@ -90,17 +99,20 @@ pub(super) async fn find(
     }
 
     for group in groups {
-        plan.findings.push(Finding::stop(UNLINKED, question(plan, &group)));
+        let advice = advice(plan, &group);
+        let subjects = Vec::from_iter(group.iter().map(|suspect| suspect.subject(&advice)));
+
+        let facts = group.iter().map(|suspect| format!("{} {}", suspect.name, suspect.why));
+        let what = format!("{}: {advice}", Vec::from_iter(facts).join("; "));
+        plan.findings.push(Finding { subjects, ..Finding::stop(UNLINKED, what) });
     }
     Ok(())
 }
 
-/// Words the question about one column, or about several that have the same name and advice.
-fn question(plan: &Plan, group: &[Suspect]) -> String {
+/// Words the choice for one column, or for several that have the same name and advice.
+fn advice(plan: &Plan, group: &[Suspect]) -> String {
     let harm = plan.wording().unlinked_harm;
     let root = &plan.root().name;
-    let facts =
-        Vec::from_iter(group.iter().map(|suspect| format!("{} {}", suspect.name, suspect.why)));
 
     let mut advice = group[0].advice.clone();
     if group.iter().any(|suspect| suspect.may_be_history) {
@@ -108,9 +120,8 @@ fn question(plan: &Plan, group: &[Suspect]) -> String {
     }
 
     let mut question = format!(
-        "{facts}: no foreign key leads to it, so it would {harm}; if it is a reference to {root}, \
-         {advice}; otherwise exclude it with --dismiss",
-        facts = facts.join("; ")
+        "no foreign key leads to it, so it would {harm}; if it is a reference to {root}, \
+         {advice}; otherwise exclude it with --dismiss"
     );
     if let [Suspect { pattern: Some(pattern), .. }, _, ..] = group {
         question += &format!("; to answer for all {} columns, write {pattern}", group.len());
@@ -483,10 +494,11 @@ impl Candidate<'_> {
     fn suspect(self, Evidence { of_type, why, sample }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column, .. } = self;
         let full_name = full_name(table, column) + of_type.as_deref().unwrap_or("");
-        let mut name = shortest_name(catalog, table, column);
+        let bare_name = shortest_name(catalog, table, column) + of_type.as_deref().unwrap_or("");
+        let mut name = bare_name.clone();
         let mut pattern = Some(quoted(&format!("*.{}", column.name)).to_string());
-        if let Some(of_type) = &of_type {
-            name = quoted(&format!("{name}{of_type}")).to_string();
+        if of_type.is_some() {
+            name = quoted(&bare_name).to_string();
             pattern = None;
         }
 
@@ -495,6 +507,7 @@ impl Candidate<'_> {
         let has_unmatched = sample.matches < sample.values;
         Suspect {
             name,
+            bare_name,
             full_name,
             pattern,
             why,

@@ -33,7 +33,7 @@ pub(super) async fn of_column(
                  accept this if every row refers to {root}",
                 count = found.len()
             );
-            return Ok(Some(Finding::stop(TYPES, what)));
+            return Ok(Some(Finding::stop(TYPES, what).about(&name)));
         }
         if let Some(Meaning::Other(other)) = found.first().map(|only| &only.meaning) {
             return Ok(Some(finding(plan, &name, &format!("{types} names the table {other}"))));
@@ -102,5 +102,5 @@ fn finding(plan: &Plan, name: &str, evidence: &str) -> Finding {
          {root}; remove the declaration, or accept this if they are",
         root = plan.root().name
     );
-    Finding::stop(TYPES, what)
+    Finding::stop(TYPES, what).about(name)
 }

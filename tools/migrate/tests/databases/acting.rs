@@ -65,7 +65,7 @@ async fn triggers_that_the_backfill_fires_stop_the_migration(engine: Engine) {
     found.sort_unstable();
     assert_eq!(found, ["trigger of_customers of c", "trigger of_orders of o"]);
     let error = Migration::begin(&database.address, &plan, quick_options()).await.unwrap_err();
-    let closed = matches!(&error, Error::Gate { into: "planned", reasons }
+    let closed = matches!(&error, Error::Gate { into: "planned", reasons, .. }
         if reasons.contains("of_orders of o fires for every row") && reasons.contains("(on-update)"));
     assert!(closed, "{error}");
     let accepting = Options { accepted: vec!["on-update".into()], ..quick_options() };

@@ -23,7 +23,7 @@ async fn closes_the_last_gate(engine: Engine, made: &str, undone: &str, named: &
     advance_to(&mut migration, Phase::OldWritesStopped).await;
     run(&mut session, made).await;
     let error = migration.advance().await.unwrap_err();
-    let closed = matches!(&error, Error::Gate { into: "contracted", reasons }
+    let closed = matches!(&error, Error::Gate { into: "contracted", reasons, .. }
         if reasons.contains(named) && reasons.contains(check));
     assert!(closed, "{made}: {error}");
     // The old reference still works.

@@ -52,7 +52,7 @@ fn names(error: &Error, into: Phase, change: &Change) -> bool {
     // `change.expected` writes table names in capitals. PostgreSQL's errors write `public.orders`.
     // Reduce both forms to `orders` before comparing.
     let expected = change.expected.replace("ORDERS", "orders").replace("RETURNS", "returns");
-    matches!(error, Error::Gate { into: closed, reasons } if *closed == into.name()
+    matches!(error, Error::Gate { into: closed, reasons, .. } if *closed == into.name()
         && reasons.replace("public.", "").contains(&expected) 
         && (reasons.contains("plan again") || reasons.contains("migrate adopt")))
 }

@@ -32,11 +32,13 @@ async fn shadow_reads_are_required_and_their_counts_add_up(engine: Engine) {
     let strict = Options { accepted: Vec::new(), ..quick_options() };
     let mut migration = Migration::begin(&database.address, &plan, strict).await.unwrap();
     advance_to(&mut migration, Phase::ReadingNew).await;
-    let reasons = closed(&mut migration).await;
-    assert!(reasons.contains("no shadow read") && reasons.contains("(shadow)"), "{reasons}");
+    assert!(migration.check().await.unwrap().iter().all(|check| check.open), "there is no app");
 
     let join = || Live::join(&database.address, "c", "web-1");
     let live = join().await.unwrap();
+    let reasons = closed(&mut migration).await;
+    assert!(reasons.contains("no shadow read") && reasons.contains("(shadow)"), "{reasons}");
+
     live.compare(&1, &2);
     live.refresh().await.unwrap();
     drop(live);

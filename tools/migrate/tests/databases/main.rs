@@ -76,6 +76,7 @@ mod renamed;
 mod repair;
 mod rights;
 mod rollback;
+mod rollout;
 mod rowid;
 mod saved;
 mod segments;

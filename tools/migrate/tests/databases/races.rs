@@ -135,7 +135,7 @@ async fn a_row_without_its_id_closes_the_gate(engine: Engine) {
         ids for the current time with `idgen migrate adopt customers`, or roll back to planned, and \
         advance again, which destroys all new ids";
     assert!(
-        matches!(&error, Error::Gate { into: "constrained", reasons } if reasons.starts_with(expected)),
+        matches!(&error, Error::Gate { into: "constrained", reasons, .. } if reasons.starts_with(expected)),
         "{error}"
     );
     back_to_planned(&mut migration).await;
@@ -161,7 +161,7 @@ async fn a_dangling_reference_closes_the_gate_until_it_is_cleared(engine: Engine
         let expected =
             "1 row of o lacks c_id_new: advance again; any rows that remain refer to a missing row";
         assert!(
-            matches!(&error, Error::Gate { into: "backfilled", reasons } if reasons.starts_with(expected)),
+            matches!(&error, Error::Gate { into: "backfilled", reasons, .. } if reasons.starts_with(expected)),
             "{error}"
         );
     }

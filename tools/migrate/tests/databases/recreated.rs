@@ -1,6 +1,7 @@
 //! Tests of the app's views, triggers and checks that follow the ids to the new columns.
 
 use idgen_migrate::plan::Links;
+use idgen_migrate::rollout::{Answers, Request, ViewAnswers};
 use idgen_migrate::session::Engine::{self, Postgres, Sqlite};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Phase, Rehearsal};
@@ -177,8 +178,10 @@ async fn postgres_the_last_phase_recreates_views_as_they_were() {
         trial.session.run(VIEWS).await.unwrap();
         let copy = &trial.database.address;
         let links = Links::default().dismiss("*.n");
+        let requests = [Request::new(trial.wish.clone(), Answers { links, ..Answers::default() })];
+        let views = ViewAnswers::default();
         let report =
-            Rehearsal::run(&real.address, copy, &trial.wish, &links, "", accepting(&["instances"]));
+            Rehearsal::run(&real.address, copy, &requests, &views, "", accepting(&["instances"]));
         let report = report.await.unwrap();
         assert!(report.is_clean() && report.same == 7, "{report:#?}");
         trial.run("REFRESH MATERIALIZED VIEW m").await;

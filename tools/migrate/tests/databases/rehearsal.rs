@@ -2,6 +2,7 @@
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::plan::{Links, survey_with};
+use idgen_migrate::rollout::{Answers, Request, ViewAnswers};
 use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Options, Rehearsal};
@@ -19,12 +20,13 @@ async fn beside(real: &str, copy: &Trial, links: &Links, probes: &str) -> Result
     let plan = survey_with(&mut session, &copy.wish, links, &SystemClock).await?;
     // The test itself stays connected to the copy.
     let accepted = ["instances"].into_iter().chain(ROUTINE).map(String::from).collect();
+    let answers = Answers { links: with_answers(links, &plan), ..Answers::default() };
 
     Rehearsal::run(
         real,
         &copy.database.address,
-        &copy.wish,
-        &with_answers(links, &plan),
+        &[Request::new(copy.wish.clone(), answers)],
+        &ViewAnswers::default(),
         probes,
         hurried(Options { accepted, ..Options::default() }),
     )

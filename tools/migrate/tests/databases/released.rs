@@ -19,6 +19,7 @@ use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::instances::own;
 use crate::references::quick_options;
+use crate::rollout::Rollout;
 use crate::server::{Database, run};
 use crate::shop::{flakes, now};
 use crate::trial::accepting;
@@ -154,6 +155,32 @@ async fn a_migration_goes_on_to_the_end(engine: Engine) {
             advance_to(&mut migration, Phase::Contracted).await;
             assert_eq!(shop(&mut session, "_new").await, before);
             migration.forget().await.unwrap();
+        }
+    }
+}
+
+async fn a_migration_goes_on_through_prepare_and_finish(engine: Engine) {
+    for phase in [Phase::Backfilling, Phase::Swapped] {
+        for Left { database, pairs } in left(engine, phase).await {
+            let mut session = database.session().await;
+            write(&mut session, &pairs).await;
+            let before = shop(&mut session, "").await;
+
+            let migration = Migration::open(&database.address, "customers", quick_options()).await;
+            let target = migration.unwrap().plan().target.clone();
+            let rollout = Rollout::new(&database.address, &["customers"], target);
+            rollout.prepare(quick_options()).await.unwrap();
+            rollout.finish(quick_options()).await.unwrap();
+
+            let suffix = if engine == Engine::Postgres { "" } else { "_new" };
+            assert_eq!(shop(&mut session, suffix).await, before);
+            assert!(
+                Migration::all(&database.address)
+                    .await
+                    .unwrap()
+                    .iter()
+                    .all(|(name, _)| name != "customers")
+            );
         }
     }
 }
@@ -378,6 +405,7 @@ async fn the_history_and_the_errors_of_triggers_keep_their_words(engine: Engine)
 
 every_engine!(
     a_migration_goes_on_to_the_end,
+    a_migration_goes_on_through_prepare_and_finish,
     a_migration_goes_back,
     numbers_go_on_in_segments,
     migrations_of_the_second_format_are_finished,

@@ -146,7 +146,7 @@ async fn a_while() {
 }
 
 fn is_of_old_writers(error: &Error) -> bool {
-    matches!(error, Error::Gate { into: "guarded", reasons } if reasons.contains("(old-writers)"))
+    matches!(error, Error::Gate { into: "guarded", reasons, .. } if reasons.contains("(old-writers)"))
 }
 
 /// Advances to the last stage, and retries until that succeeds. The advance is refused until the

@@ -31,7 +31,7 @@ pub(crate) async fn stops(engine: Engine, made: &[&str], name: &str, expected: &
     }
     let plan = planned(&database, &Wish::new("c", flakes())).await;
     let error = Migration::begin(&database.address, &plan, quick_options()).await.unwrap_err();
-    let closed = matches!(&error, Error::Gate { into: "planned", reasons }
+    let closed = matches!(&error, Error::Gate { into: "planned", reasons, .. }
         if reasons.contains(expected) && reasons.contains(name));
     assert!(closed, "{made:?}: {error}");
     let accepting = Options { accepted: vec![name.into()], ..quick_options() };

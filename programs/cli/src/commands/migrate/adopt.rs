@@ -7,8 +7,9 @@ use clap::builder::PossibleValuesParser;
 use idgen_migrate::plan::Finding;
 use idgen_migrate::{Migration, Options};
 
+use super::references::links_of;
 use super::watch::Progress;
-use super::{failure, plan, with_operator};
+use super::{failure, with_operator};
 use crate::exit::{self, Failure};
 
 #[derive(Args, Debug)]
@@ -34,7 +35,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
 
-    let adopted = migration.adopt(&plan::declared(&arguments.reference)).await;
+    let adopted = migration.adopt(&links_of(&arguments.reference)).await;
     progress.clear();
     let (names, findings) = adopted.map_err(failure)?;
 

@@ -1,15 +1,19 @@
 //! `idgen migrate`: changes the ids of a live database, phase by phase.
 
 mod adopt;
+mod answers;
 mod ending;
 mod export;
 mod headroom;
 mod node_ids;
 mod overview;
 mod plan;
+mod references;
 mod rehearse;
 mod repair;
+mod request;
 mod roles;
+mod rollout;
 mod segments;
 mod show;
 mod views;
@@ -30,21 +34,24 @@ use crate::output::terminal::confirm_by_name;
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   export IDGEN_DATABASE=postgres://app@db.example.org/shop
-  idgen migrate plan customers --to snowflake --svg plan.svg
-  idgen migrate start customers --to snowflake --reference events.customer_id
-  idgen migrate advance customers --dry-run
-  idgen migrate advance customers --to verified
+  idgen migrate plan customers orders --to snowflake --answers ids.toml
+  idgen migrate prepare customers orders --to snowflake --answers ids.toml
   idgen migrate status customers
-  idgen migrate views customers
-  idgen migrate rollback customers --to planned
+  idgen migrate finish customers orders --answers ids.toml
   idgen migrate headroom
-  idgen migrate start orders --to bigint
-  idgen migrate segments start orders --size 1000
+  idgen migrate start events --to bigint
+  idgen migrate advance events --dry-run
+  idgen migrate advance events --to constrained
+  idgen migrate rollback events --to planned
+  idgen migrate segments start tickets --size 1000
+
+A migration takes three commands: plan, prepare, and finish once you have deployed the next version \
+of your app. The other commands take single steps.
 
 The phases, in order: planned, expanded, dual-write, backfilling, backfilled, constrained, \
 verified, reading-new, swapped, old-writes-stopped, contracted. The database keeps the state of \
 the migration, so any operator can continue it after a crash. Every phase except for the last one \
-can be rolled back. With --keep-key the migration ends with reading-new. docs/guides/migration.md explains \
+can be rolled back. With --keep-key the migration ends with reading-new. docs/reference/migration-phases.md explains \
 each phase.
 
 Exit codes:
@@ -64,15 +71,20 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
+    /// Print whether a migration can start, its findings, and the time and space of each phase,
+    /// without changing the database
+    Plan(plan::PlanArguments),
+    /// Give all rows their new ids, up to the point at which you deploy the next version of the app
+    Prepare(rollout::PrepareArguments),
+    /// Once the old version of the app has stopped, drop the old ids and end the migration
+    Finish(rollout::FinishArguments),
+    /// Run `prepare` and `finish` on a throwaway copy of the database, and report what differs
+    /// afterwards
+    Rehearse(rehearse::Arguments),
     /// List how full each integer key and each reference is, and when it will run out
     Headroom(headroom::Arguments),
-    /// Print whether a migration can start, its findings, and the time and space of each phase,
-    /// without changing anything
-    Plan(plan::Arguments),
-    /// Run all phases on a throwaway copy of the database, and report what differs afterwards
-    Rehearse(rehearse::Arguments),
     /// Begin a migration: store its plan in the database, and change nothing else
-    Start(plan::Arguments),
+    Start(plan::StartArguments),
     /// Enter the next phase, or advance to a later one
     Advance(Advance),
     /// Go back to the previous phase, or to an earlier one
@@ -169,6 +181,21 @@ struct Move {
 struct Advance {
     #[command(flatten)]
     movement: Move,
+    #[command(flatten)]
+    backfill: Backfill,
+    /// Before apps stop writing old ids, every client must be writing new ids. Require that no
+    /// client has written an old id alone for this period
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
+    quiet: Duration,
+    /// Before the backfill, declare the time zone of creation times whose type has none: UTC, an
+    /// offset such as +09:00, or a name such as Asia/Tokyo
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, conflicts_with = "dry_run")]
+    zone: Option<String>,
+}
+
+/// The flags that set the pace of the backfill.
+#[derive(Args, Debug)]
+struct Backfill {
     /// Number of workers that fill rows in parallel; always 1 on SQLite
     #[arg(long, value_name = "N", default_value = "2", allow_negative_numbers = true,
           value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_000))]
@@ -186,14 +213,13 @@ struct Advance {
     /// How long the backfill waits for a lagging replica before it stops with an error
     #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = idgen::config::parse_duration)]
     lag_patience: Duration,
-    /// Before apps stop writing old ids, every client must be writing new ids. Require that no
-    /// client has written an old id alone for this period
-    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
-    quiet: Duration,
-    /// Before the backfill, declare the time zone of creation times whose type has none: UTC, an
-    /// offset such as +09:00, or a name such as Asia/Tokyo
-    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, conflicts_with = "dry_run")]
-    zone: Option<String>,
+}
+
+impl Backfill {
+    fn added_to(&self, options: Options) -> Options {
+        let Self { workers, chunk_rows, duty, max_lag, lag_patience } = *self;
+        Options { workers, chunk_rows, duty, max_lag, lag_patience, ..options }
+    }
 }
 
 /// Parses the fraction of time that a worker is busy.
@@ -262,6 +288,8 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
         Action::Repair(arguments) => repair::run(address, arguments).await,
         Action::Views(arguments) => views::run(address, arguments).await,
         Action::Plan(arguments) => plan::show(address, arguments).await,
+        Action::Prepare(arguments) => rollout::prepare(address, arguments).await,
+        Action::Finish(arguments) => rollout::finish(address, arguments).await,
         Action::Rehearse(arguments) => rehearse::run(address, arguments).await,
         Action::Start(arguments) => plan::start(address, arguments).await,
         Action::Advance(arguments) => advance(address, arguments).await,
@@ -313,15 +341,8 @@ fn options(arguments: &Move, progress: &Arc<Progress>) -> Options {
 
 async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
     let progress = Arc::default();
-    let options = Options {
-        workers: arguments.workers,
-        chunk_rows: arguments.chunk_rows,
-        duty: arguments.duty,
-        max_lag: arguments.max_lag,
-        lag_patience: arguments.lag_patience,
-        quiet: arguments.quiet,
-        ..options(&arguments.movement, &progress)
-    };
+    let options = Options { quiet: arguments.quiet, ..options(&arguments.movement, &progress) };
+    let options = arguments.backfill.added_to(options);
 
     let zone = &arguments.zone;
     let arguments = &arguments.movement;

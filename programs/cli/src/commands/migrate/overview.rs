@@ -52,8 +52,6 @@ pub(super) fn whole(
 
 /// Formats what the operator still needs to know once the migration has started.
 pub(super) fn started(plan: &Plan) -> String {
-    let to_do: Vec<_> =
-        plan.findings.iter().filter(|finding| finding.risk == Risk::Care).cloned().collect();
     let mut text = format!("{}  {}\n", title(plan), escaped(&order(plan)));
 
     // One `--accept` covers every finding with that name, so list the findings that it covered.
@@ -63,8 +61,13 @@ pub(super) fn started(plan: &Plan) -> String {
     if !accepted.is_empty() {
         let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
     }
-    // List every to-do, because the plan of a running migration cannot be printed again.
-    text + &findings(&to_do, &[], usize::MAX)
+    text + &to_do(plan)
+}
+
+/// Lists every to-do, because the plan of a running migration cannot be printed again.
+pub(super) fn to_do(plan: &Plan) -> String {
+    let to_do = plan.findings.iter().filter(|finding| finding.risk == Risk::Care);
+    findings(&Vec::from_iter(to_do.cloned()), &[], usize::MAX)
 }
 
 fn title(plan: &Plan) -> String {

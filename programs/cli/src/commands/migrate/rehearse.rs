@@ -11,15 +11,23 @@ use idgen_migrate::plan::Finding;
 use idgen_migrate::{Options, Rehearsal};
 use idgen_support::prose::counted;
 
+use super::answers::AnswerFile;
+use super::request::Flags;
 use super::watch::Progress;
-use super::{failure, overview, plan, show, with_operator};
+use super::{failure, overview, show, with_operator};
 use crate::exit::Failure;
 use crate::output::terminal::confirm_by_name;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
+    /// The tables whose keys change in one deployment, such as customers or app.customers
+    #[arg(required = true, value_name = "TABLE")]
+    tables: Vec<String>,
     #[command(flatten)]
-    request: plan::Request,
+    flags: Flags,
+    /// The file of answers that `plan` has drafted
+    #[arg(long, value_name = "FILE")]
+    answers: Option<PathBuf>,
     /// Address of a throwaway copy of the database. The rehearsal changes it permanently
     #[arg(long, value_name = "COPY")]
     on: String,
@@ -39,14 +47,16 @@ pub(super) struct Arguments {
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let wish = plan::wish(&arguments.request)?;
-    let links = plan::links(&arguments.request)?;
+    let mut file = AnswerFile::read(arguments.answers.as_deref())?;
     let probes = match &arguments.probe {
         Some(file) => std::fs::read_to_string(file)
             .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?,
         None => String::new(),
     };
 
+    // Look names up in the real database. The copy may yet turn out to be SQLite's file under a second
+    // name, and opening that can damage it.
+    let (requests, views) = arguments.flags.requests(address, &arguments.tables, &mut file).await?;
     confirm(arguments).await?;
 
     let progress = Arc::<Progress>::default();
@@ -59,8 +69,8 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     let report = Rehearsal::run(
         address,
         &arguments.on,
-        &wish,
-        &links,
+        &requests,
+        &views,
         probes.trim_start_matches('\u{feff}'),
         options,
     )

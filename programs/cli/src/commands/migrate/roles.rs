@@ -4,10 +4,11 @@ use clap::Args;
 use idgen_migrate::Migration;
 use idgen_migrate::plan::{Links, Role};
 
+use super::answers::AnswerFile;
 use super::failure;
 use crate::exit::Failure;
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(super) struct Roles {
     /// Declare that a column holds no ids of this table: TABLE.COLUMN, or
     /// TABLE.COLUMN:TYPE_COLUMN=VALUE for one type of a polymorphic column. TABLE can be *; can be
@@ -30,6 +31,24 @@ impl Roles {
 
     pub(super) fn add_to(&self, links: Links) -> Result<Links, Failure> {
         Ok(self.all()?.into_iter().fold(links, |links, (column, role)| links.role(column, role)))
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.dismiss.is_empty() && self.text_reference.is_empty() && self.keep_old_ids.is_empty()
+    }
+
+    /// Records the declarations in a file of answers.
+    pub(super) fn record(&self, migration: &str, file: &mut AnswerFile) -> Result<(), Failure> {
+        for (columns, answer) in [
+            (&self.dismiss, "dismiss"),
+            (&self.text_reference, "text-reference"),
+            (&self.keep_old_ids, "keep-old-ids"),
+        ] {
+            for column in columns {
+                file.declare(migration, &["columns", column], answer)?;
+            }
+        }
+        Ok(())
     }
 
     /// Records the declarations in a running migration.

@@ -9,7 +9,8 @@ use crate::exit::{self, Failure};
 
 const ROLE_COMMENT: &str = "\
 -- The role for the next version of the app. Run this as a user that may create roles, and add a
--- PASSWORD if your server asks for one. To copy another role, name it with --role.
+-- PASSWORD if your server asks for one. To copy another role, run
+-- `idgen migrate views --role ROLE`.
 ";
 
 #[derive(Args, Debug)]
@@ -43,6 +44,11 @@ pub(super) struct Arguments {
     /// Do not ask before dropping views that an app may still need
     #[arg(short, long)]
     yes: bool,
+}
+
+/// Formats the statements that create the role of the app's next version.
+pub(super) fn role_script(statements: &[String]) -> String {
+    format!("{ROLE_COMMENT}{};\n", statements.join(";\n"))
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
@@ -83,7 +89,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     views.apply().await.map_err(failure)?;
 
     if !role.is_empty() {
-        show::print(&format!("{ROLE_COMMENT}{};\n", role.join(";\n")))?;
+        show::print(&role_script(&role))?;
     }
     exit::note(&match arguments.drop {
         true => format!("dropped the schema {schema}"),

@@ -13,7 +13,10 @@ use crate::text::width::{error_columns, fitted_to};
 /// Prints a line for each step to standard error. Below these lines, a status line shows a bar for
 /// the column that is being filled, or the reason for a wait.
 #[derive(Default)]
-pub(super) struct Progress(Mutex<Shown>);
+pub(super) struct Progress {
+    shown: Mutex<Shown>,
+    hides_steps: bool,
+}
 
 #[derive(Default)]
 struct Shown {
@@ -26,6 +29,19 @@ struct Shown {
 }
 
 impl Progress {
+    /// Creates a display that shows each step only in the status line.
+    pub(super) fn without_steps() -> Self {
+        Self { hides_steps: true, ..Self::default() }
+    }
+
+    /// Prints lines in which the caller has escaped the names.
+    pub(super) fn print(&self, lines: &str) {
+        self.clear();
+        let text = fitted_to(lines, error_columns().unwrap_or(usize::MAX));
+        // If standard error is closed, the migration continues without showing its progress.
+        let _ = anstream::stderr().write_all(text.as_bytes());
+    }
+
     /// Erases the status line. Call this before you print anything, or the text would begin on the
     /// same line.
     pub(super) fn clear(&self) {
@@ -35,17 +51,16 @@ impl Progress {
     }
 
     fn shown(&self) -> MutexGuard<'_, Shown> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shown.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Watch for Progress {
     fn step(&self, title: &str) {
-        self.clear();
-        let line = format!("  {}\n", escaped(title));
-        let text = fitted_to(&line, error_columns().unwrap_or(usize::MAX));
-        // If standard error is closed, the migration continues without showing its progress.
-        let _ = anstream::stderr().write_all(text.as_bytes());
+        match self.hides_steps {
+            true => self.waits(title),
+            false => self.print(&format!("  {}\n", escaped(title))),
+        }
     }
 
     fn rows(&self, what: &str, done: i64, total: i64) {
@@ -75,7 +90,7 @@ impl Watch for Progress {
         let without_numbers = reason.replace(|part: char| part.is_ascii_digit() || part == '.', "");
         if self.shown().gate != without_numbers {
             self.shown().gate = without_numbers;
-            self.step(&format!("waiting to enter {into}: {reason}"));
+            self.print(&format!("  waiting to enter {into}: {}\n", escaped(reason)));
         }
     }
 

@@ -13,9 +13,7 @@ fn a_full_text_index_needs_no_rename() {
     database.assert_output("plan users --to snowflake", 0, &advice);
     database.assert_output("start users --to snowflake", 1, &advice);
 
-    // The stored text stays, because the last gate compares it.
-    let stored = ["so after `idgen migrate rename`, run"];
-    database.assert_output("start users --to snowflake --accept lost --json", 0, &stored);
+    database.assert_output("start users --to snowflake --accept lost --json", 0, &advice);
     let finish = "advance users --to contracted --yes --quiet 0s --accept shadow";
     database.assert_output(finish, 0, &advice);
 

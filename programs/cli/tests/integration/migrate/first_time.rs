@@ -80,8 +80,7 @@ fn each_refusal_explains_how_to_continue() {
     let database =
         Database::with("CREATE TABLE p (id INT PRIMARY KEY); CREATE TABLE a (p INT REFERENCES p)");
     database.assert_output(START, 0, &["the migration p is planned", "`idgen migrate advance p`"]);
-    database.assert_output("advance p --to swapped", 1, &["`--accept shadow`"]);
-    database.output("advance p --accept shadow", 0);
+    database.output("advance p --to swapped", 0);
     database.assert_output("advance p --quiet 1h --patience 0s", 1, &["the gate opens in 3"]);
     database.output("advance p --quiet 2s", 0);
     database.run("DROP TABLE a");

@@ -2,6 +2,7 @@
 //! them on a server.
 
 mod advice;
+mod answers;
 pub(crate) mod database;
 mod doubts;
 mod files;
@@ -257,8 +258,7 @@ fn whole_migration(database: &str, pairs: &Path) {
     let sql = migrate(&["advance", "people", "--dry-run"], 0);
     assert!(sql.contains("lag(") && sql.contains("order of people"), "{sql}");
     let late = ["advance", "people", "--to", "old-writes-stopped", "--quiet", "0s"];
-    assert!(migrate(&late, 1).contains("no shadow read was compared"), "there is no app");
-    migrate(&[&late[..], &["--accept", "shadow"]].concat(), 0);
+    assert!(migrate(&late, 0).contains("no instance has joined"), "there is no app");
     let exported = idgen(Some(database), &["export", "people"]).exits(0);
     assert!(exported.text().contains("500 pairs were written\n"));
     assert_eq!(exported.stdout.lines().count(), 501);

@@ -29,7 +29,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
              constrained on, the server refuses updates of the key's columns that hold no ids \
              (error 1452); do not update those columns until the migration ends"
         );
-        findings.push(Finding::stop(CASCADES, what));
+        findings.push(Finding::stop(CASCADES, what).about(&format!("{name} of {table}")));
     }
     findings
 }

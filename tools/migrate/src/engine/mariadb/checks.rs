@@ -125,6 +125,7 @@ fn findings(plan: &Plan) -> Vec<Finding> {
             let what = "moves to the new ids in the last phase, so the server copies the table \
                 under a lock: drop the constraint, or accept that writes are blocked during the copy";
             Finding::stop(LOCKED, format!("constraint {} of {} {what}", check.name, table.name))
+                .about(&table.name)
         })
     });
     each.collect()

@@ -29,7 +29,8 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         if reasons.is_empty() {
             record_hidden_column(session, plan, table).await?;
         }
-        plan.findings.extend(reasons.iter().map(|reason| lock_finding(reason)));
+        let name = &plan.tables[table].name;
+        plan.findings.extend(reasons.iter().map(|reason| lock_finding(name, reason)));
 
         // Warn now of what the rename after the last phase will need.
         if !reasons.is_empty() && !plan.keep_key {
@@ -76,10 +77,12 @@ pub(super) async fn inspect_again(
         if has_hidden_column || catalog::needs_copy_to_alter(session, now).await? {
             let what = "is now copied online when columns are added or dropped, because of its row \
                 format, a server setting or a dropped FULLTEXT index: accept that copy";
-            return Ok(vec![Finding::stop(LOCKED, format!("{} {what}", now.name))]);
+            return Ok(vec![
+                Finding::stop(LOCKED, format!("{} {what}", now.name)).about(&now.name),
+            ]);
         }
     }
-    Ok(reasons.iter().map(|reason| lock_finding(reason)).collect())
+    Ok(reasons.iter().map(|reason| lock_finding(&plan.tables[table].name, reason)).collect())
 }
 
 /// Returns a finding for each unique HASH index of a table. The server builds such an index on a hidden
@@ -88,7 +91,11 @@ pub(super) async fn hash_index_findings(
     session: &mut Session,
     table: &str,
 ) -> Result<Vec<Finding>, Error> {
-    Ok(hash_indexes(session, table).await?.iter().map(|reason| lock_finding(reason)).collect())
+    Ok(hash_indexes(session, table)
+        .await?
+        .iter()
+        .map(|reason| lock_finding(table, reason))
+        .collect())
 }
 
 /// Returns the findings about the rename of a table's new columns. While the server copies a table, it
@@ -125,10 +132,10 @@ async fn hash_indexes(session: &mut Session, table: &str) -> Result<Vec<String>,
     session.texts(&query).await
 }
 
-fn lock_finding(reason: &str) -> Finding {
+fn lock_finding(table: &str, reason: &str) -> Finding {
     let what = "so the server copies the table under a lock: remove the cause until the \
         migration ends, or accept that writes are blocked during each copy";
-    Finding::stop(LOCKED, format!("{reason}, {what}"))
+    Finding::stop(LOCKED, format!("{reason}, {what}")).about(table)
 }
 
 /// Returns a finding if a table's engine has no transactions. With GTIDs, MySQL refuses to write

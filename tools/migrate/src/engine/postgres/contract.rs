@@ -96,8 +96,7 @@ fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
     Some(format!("ALTER INDEX IF EXISTS {spare} RENAME TO {kept}"))
 }
 
-/// Returns the step that creates the triggers again, if the app or an earlier release has dropped
-/// one and left the old columns.
+/// Returns the step that creates the triggers again, if one is missing while the old columns exist.
 pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let root = Postgres.table(plan, ROOT);
     let old = Postgres.quote(&plan.key().column.name);

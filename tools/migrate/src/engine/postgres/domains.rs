@@ -58,6 +58,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             // Only a deferrable reference is likely to be written first.
             findings.push(if is_late(plan, i) {
                 Finding::stop(LATE, what)
+                    .about(&format!("{}.{}", plan.tables[plan.carriers[i].table].name, column.name))
             } else {
                 Finding::care(what)
             });

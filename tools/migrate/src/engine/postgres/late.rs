@@ -80,7 +80,8 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
                     table = plan.tables[target.table].name,
                     column = target.column.name
                 );
-                findings.push(Finding::stop(LATE, what));
+                let object = format!("{} of {}", reference.name, plan.tables[reference.table].name);
+                findings.push(Finding::stop(LATE, what).about(&object));
             }
         }
     }

@@ -79,12 +79,12 @@ async fn find_hidden_replicas(session: &mut Session, plan: &mut Plan) -> Result<
 /// Adds a finding for each foreign key that is NOT ENFORCED.
 pub(super) fn find_unenforced(plan: &mut Plan) {
     for reference in plan.references.iter().filter(|reference| !is_enforced(reference)) {
+        let object = format!("{} of {}", reference.name, plan.tables[reference.table].name);
         let what = format!(
-            "{} of {} is NOT ENFORCED, like its copy on the new ids, but a reference to a missing \
+            "{object} is NOT ENFORCED, like its copy on the new ids, but a reference to a missing \
              row cannot get a new id: from the phase constrained until the old ids are dropped, \
-             triggers refuse such references",
-            reference.name, plan.tables[reference.table].name
+             triggers refuse such references"
         );
-        plan.findings.push(Finding::stop(LATE, what));
+        plan.findings.push(Finding::stop(LATE, what).about(&object));
     }
 }

@@ -49,7 +49,8 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
                     "{} of {name} is dropped with the old ids and is not recreated on the new ids",
                     clause.text
                 );
-                findings.push(Finding::stop(LOST, what));
+                findings
+                    .push(Finding::stop(LOST, what).about(&format!("{} of {name}", clause.text)));
             }
             // With `keep_key`, the old column keeps its NOT NULL and ON CONFLICT, so nothing is
             // lost.
@@ -57,10 +58,9 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
 
             // ABORT is SQLite's default, so the new ids get it anyway.
             (_, Some(conflict)) if is_on_old_column && conflict != "ABORT" => {
-                findings.push(Finding::stop(
-                    LOST,
-                    lost_conflict_message(&listed, clause, conflict, name),
-                ));
+                let what = lost_conflict_message(&listed, clause, conflict, name);
+                let object = format!("ON CONFLICT of {listed} of {name}");
+                findings.push(Finding::stop(LOST, what).about(&object));
             }
             _ => {}
         }

@@ -12,6 +12,7 @@ import os
 import re
 import subprocess
 import sys
+import tomllib
 from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -107,6 +108,17 @@ class Terminal:
         # The page's output says whether the command fails: with an error, or by reporting duplicates.
         should_fail = bool(re.search(r"^error: |^ +duplicates +\d", command.shown, re.MULTILINE))
         command.compare(self.run(command.line, should_fail=should_fail))
+        if drafted := re.search(r"migrate plan .*--answers (\S+)", command.line):
+            self.answer(self.home / drafted[1])
+
+    def answer(self, draft: Path) -> None:
+        """Replaces each "?" as the page shows. The draft must ask for nothing else."""
+        shown = self.text.split("```toml\n")[1].split("```")[0]
+        text = draft.read_text()
+        for key, value in re.findall(r"^(\S+) = (.*)$", shown, re.MULTILINE):
+            text = text.replace(f'{key} = "?"', f"{key} = {value}")
+        assert tomllib.loads(text) == tomllib.loads(shown), text
+        draft.write_text(text)
 
     def ask(self, statements: str) -> None:
         self.server.ask(f"SET ROLE app; {statements}", self.name)

@@ -12,7 +12,7 @@ step_orm() {
     need_debian ruby-railties rails
     need_debian ruby-pg '/usr/share/rubygems-integration/*/specifications/pg-*'
     need_debian ruby-mysql2 '/usr/share/rubygems-integration/*/specifications/mysql2-*'
-    lint_python testing/apps/orm/ledger.py
+    lint_python testing/apps/orm/{answers,ledger}.py
     build_with_tests
     cp -r testing/apps/orm/{django,drizzle,flyway,hibernate,rails} "$scratch"
     (cd "$scratch/drizzle" && npm_install)

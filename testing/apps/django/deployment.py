@@ -12,6 +12,7 @@ import os
 import re
 import shlex
 import sys
+from pathlib import Path
 from typing import Any
 
 import manual
@@ -102,10 +103,14 @@ def archive(table: str, suffix: str) -> None:
     set_nullable(table, False)
 
 
-def advance_for_deployment() -> None:
-    migrate("advance", "users", "--to", "verified" if HAS_VIEWS else "swapped", "--accept=shadow")
-    if HAS_VIEWS:
-        assert migrate("views", "users").stderr.count("idgen migrate repair") == len(TEXT_TABLES)
+def answer_file() -> str:
+    return str(Path(os.environ["PEOPLE_MIGRATIONS"], "ids.toml"))
+
+
+def prepare() -> None:
+    notes = migrate("prepare", "users", "--to", SCHEME, "--answers", answer_file()).stderr
+    # The to-dos name each repair, and so do the warnings about the views.
+    assert notes.count("idgen migrate repair") == len(TEXT_TABLES) * (2 if HAS_VIEWS else 1), notes
     run(FILL_HISTORY)
 
     lookup = "idgen_migrate.lookup_users" if HAS_VIEWS else "idgen_migrate_lookup_users"
@@ -156,14 +161,20 @@ def apply_twice(scripts: dict[str, str], history_recipe: str, duplicates: int = 
     assert results[0] == results[1]
 
 
-def start(*flags: str) -> None:
+def plan(*flags: str) -> None:
     of_users = f"object_id:content_type_id={user_type()}"
     declared = [*(f"--text-reference={table}.{of_users}" for table in TEXT_TABLES), "--keep-old-ids=history.user_id"]
     if HAS_TAGS:
         # The next version's model makes this column a BigIntegerField.
         declared += [f"--reference=tags.{of_users}", "--accept=orm"]
 
-    findings = str(migrate_json("start", "users", "--to", SCHEME, *declared, *flags, *ANSWERS)["plan"]["findings"])
+    # The plan records these flags in the file, and the operator answers what is left.
+    file = Path(answer_file())
+    file.write_text("[views]\nused = true\n" if HAS_VIEWS else "")
+    planned = migrate_json("plan", "users", "--to", SCHEME, "--answers", str(file), *declared, *flags, *ANSWERS)
+    file.write_text(file.read_text().replace('key-default = "?"', 'key-default = "accept"'))
+
+    findings = str(planned["plan"]["findings"])
     assert findings.count("idgen migrate repair") == len(TEXT_TABLES)
     assert ("BigIntegerField" in findings) == (HAS_TAGS and connection.vendor != "sqlite"), findings
 
@@ -215,12 +226,9 @@ def roll_back() -> None:
 
 
 def finish() -> None:
-    flags = ("--yes", "--quiet=0s", "--accept=shadow", "--accept=key-default")
-    migrate("advance", "users", "--to", "contracted", *flags)
+    migrate("finish", "users", "--answers", answer_file(), "--yes", "--quiet=0s")
     if HAS_VIEWS:
-        migrate("rename", "users", "--yes")
         migrate("views", "--drop")
-    migrate("forget", "users")
 
 
 def restore_tables() -> None:
@@ -254,9 +262,9 @@ def main() -> None:
     prepare_history()
     for table in TEXT_TABLES if SCHEME == "uuid-v7" else ():
         add_spare(table)
-    start()
+    plan()
 
-    advance_for_deployment()
+    prepare()
     next_version("write", "copy_user", "delete_old_user", *(["write_tag"] if HAS_TAGS else []))
     kept = records_of_deleted_users()
     check_other_type_is_refused()
@@ -273,9 +281,9 @@ def main() -> None:
         add_spare(table)
     # The archives hold ids of the first attempt, which a backfill in time order could repeat.
     order = ["--key-order"] if SCHEME == "snowflake" else []
-    start("--reference=django_admin_log_archive_rollback.user_id", *order)
+    plan("--reference=django_admin_log_archive_rollback.user_id", *order)
 
-    advance_for_deployment()
+    prepare()
     next_version("write")
     old_version.write()
     kept |= records_of_deleted_users()

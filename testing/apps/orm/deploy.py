@@ -1,6 +1,7 @@
 """Takes an app with an ORM through a migration under HTTP load, as docs/guides/migration.md describes.
 
-The app is deployed once. No request may fail, each write must be kept, and old URLs must redirect.
+The app is deployed once. No request may fail, each write must be kept, and old URLs must redirect. A trigger
+names the key throughout.
 
 usage: deploy.py IDGEN POSTGRES FOLDER
 
@@ -22,10 +23,17 @@ from urllib.parse import urlsplit
 from urllib.request import ProxyHandler, build_opener
 
 import psycopg
+from answers import answer
 
 IDGEN, POSTGRES, FOLDER = sys.argv[1], sys.argv[2], Path(sys.argv[3])
 NAME = f"idgen_{FOLDER.name}_{os.getpid()}"
 CLIENTS = 3
+ANSWERS = FOLDER / "ids.toml"
+ANNOUNCE = """
+    CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql SET search_path = public AS $$
+        BEGIN PERFORM pg_notify('users', NEW.id::text); RETURN NULL; END $$;
+    CREATE TRIGGER announce AFTER INSERT OR UPDATE ON users FOR EACH ROW EXECUTE FUNCTION announce()
+"""
 HTTP = build_opener(ProxyHandler({}))
 
 
@@ -40,11 +48,11 @@ def sql(database, *statements):
             connection.execute(statement)
 
 
-def run(*command, version="old"):
+def run(*command, version="old", status=0):
     """Runs a command in the app's folder, as the role that owns the tables."""
     variables = environment(version, NAME) | {"IDGEN_DATABASE": address(NAME)}
     done = subprocess.run(command, cwd=FOLDER, env=variables, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
     return done.stdout
 
 
@@ -149,7 +157,7 @@ def main():
     app = {"django": Django, "drizzle": Drizzle}[FOLDER.name]()
     sql(POSTGRES, f"CREATE ROLE {NAME} LOGIN", f"CREATE DATABASE {NAME} OWNER {NAME}")
     app.create_tables()
-    sql(address(NAME), "INSERT INTO users (name) SELECT n FROM generate_series(1, 5000) n")
+    sql(address(NAME), "INSERT INTO users (name) SELECT n FROM generate_series(1, 5000) n", ANNOUNCE)
     stop = threading.Event()
     with ExitStack() as stack:
         old_version = stack.enter_context(ExitStack())
@@ -167,24 +175,27 @@ def main():
                     assert not client.done(), client.result()
                 time.sleep(0.02)
 
-        def migrate(*arguments):
-            run(IDGEN, "migrate", *arguments)
+        def migrate(*arguments, status=0):
+            output = run(IDGEN, "migrate", *arguments, status=status)
             let_clients_work()
+            return output
 
-        migrate("start", "users", "--to", app.target, "--key-order", "--accept", "column-order")
-        migrate("advance", "users", "--to", "verified")
-        migrate("views", "users")
-        role = f"{NAME}_next"
-        sql(POSTGRES, f"CREATE ROLE {role} LOGIN IN ROLE {NAME}", f"ALTER ROLE {role} SET search_path = next, public")
-        new = next_version.enter_context(serving(app, "next", role))
+        request = "users", "--to", app.target, "--answers", ANSWERS
+        migrate("plan", *request)
+        answer(ANSWERS, {"used": "true", "column-order": '"accept"'})
+        sql(POSTGRES, migrate("prepare", *request))
+
+        new = next_version.enter_context(serving(app, "next", f"{NAME}_next"))
         # The versions run side by side, and the clients change over one after another.
         for client in clients:
             client.server = new
             let_clients_work()
         old_version.close()
-        migrate("advance", "users", "--to", "contracted", "--accept", "shadow", "--quiet", "1s", "--yes")
-        migrate("rename", "users", "--yes")
-        migrate("forget", "users")
+
+        finish = "finish", "users", "--answers", ANSWERS, "--quiet", "1s", "--yes"
+        migrate(*finish, status=1)
+        answer(ANSWERS, {'readers."trigger announce on table users"': '"accept"'})
+        migrate(*finish)
         migrate("views", "--drop")
         app.catch_up()
         let_clients_work()

@@ -22,14 +22,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from answers import answer
+
 IDGEN, SERVER, FOLDER = sys.argv[1], urlsplit(sys.argv[2]), Path(sys.argv[3])
 WIDENS = sys.argv[4:] == ["bigint"]
 ON_POSTGRES = SERVER.scheme != "mysql"
 IS_RAILS = FOLDER.name == "rails"
+ANSWERS = FOLDER / f"ids_{os.getpid()}.toml"
+ACCEPT = '"accept"'
 # The models of the Rails app pin their keys, which the operator has to confirm.
-PINNED_KEYS = ["--accept", "orm"] if IS_RAILS else []
-# An ORM names its columns, and looks ids up only in their own tables.
-ANSWERS = ["--accept", "column-order", "--accept", "shared-ids", *PINNED_KEYS]
+PINNED_KEYS = {'orm."all tables"': ACCEPT} if IS_RAILS else {}
 NAME = f"idgen_{FOLDER.name}_{os.getpid()}"
 OWNER = NAME if ON_POSTGRES else str(SERVER.username)
 TEAMS = ["team-1", "team-2", "team-3"]
@@ -97,9 +99,9 @@ class App:
         with self.lock:
             self.requests += 1
             print(line, file=self.process.stdin, flush=True)
-            answer: str = self.process.stdout.readline()
-        assert answer, f"the {self.version} version has failed at `{line}`"
-        return answer.strip()
+            reply: str = self.process.stdout.readline()
+        assert reply, f"the {self.version} version has failed at `{line}`"
+        return reply.strip()
 
 
 @dataclass
@@ -202,10 +204,13 @@ def create_tables() -> None:
 
 def with_views(stack: ExitStack, load: Load, old: App) -> App:
     tables = ["users", "teams"]
-    for table in tables:
-        load.migrate("start", table, "--to", "snowflake", "--key-order", *ANSWERS)
-        load.migrate("advance", table, "--to", "verified")
-    sql(load.migrate("views", *tables, *([] if IS_RAILS else ["--all-tables"])), SERVER.geturl())
+    request = [*tables, "--to", "snowflake", "--answers", str(ANSWERS)]
+    load.migrate("plan", *request)
+    # An ORM names its columns, and looks ids up only in their own tables.
+    used = "true" if IS_RAILS else "true\nall-tables = true"
+    answer(ANSWERS, {"used": used, "column-order": ACCEPT, "shared-ids": ACCEPT, **PINNED_KEYS})
+    sql(load.migrate("prepare", *request), SERVER.geturl())
+
     new = App(stack, "next", f"{NAME}_next")
     load.deploy(old, new)
 
@@ -217,26 +222,24 @@ def with_views(stack: ExitStack, load: Load, old: App) -> App:
     assert sql(reviewed) == sql(f"{reviewed} AND reviewer_id IN (SELECT id FROM next.users WHERE name = note)") != ["0"]
 
     load.deploy(new)
-    for table in tables:
-        load.migrate("advance", table, "--to", "contracted", "--accept", "shadow", "--quiet", "1s", "--yes")
-        # A process that starts now reads a catalog in which the key has another name.
-        load.deploy(new, App(stack, "next", f"{NAME}_next"))
-        load.migrate("rename", table, "--yes")
-        load.migrate("forget", table)
+    load.migrate("finish", *tables, "--answers", str(ANSWERS), "--quiet", "1s", "--yes")
+    load.deploy(new, App(stack, "next", f"{NAME}_next"))
     load.migrate("views", "--drop")
     load.deploy(new, App(stack, "next", OWNER))
     return new
 
 
 def without_views(stack: ExitStack, load: Load, old: App) -> App:
-    load.migrate("start", "users", "--to", "snowflake", "--key-order", *ANSWERS)
-    load.migrate("advance", "users", "--to", "swapped", "--accept", "shadow")
+    request = ["users", "--to", "snowflake", "--answers", str(ANSWERS)]
+    load.migrate("plan", *request)
+    answer(ANSWERS, {"key-default": ACCEPT, **PINNED_KEYS})
+    load.migrate("prepare", *request)
+
     new = App(stack, "next", OWNER)
     # A process of the old version that starts now finds the new key in the catalog.
     load.deploy(old, App(stack, "old", OWNER), new)
     load.deploy(new)
-    load.migrate("advance", "users", "--to", "contracted", "--accept", "key-default", "--quiet", "1s", "--yes")
-    load.migrate("forget", "users")
+    load.migrate("finish", "users", "--answers", str(ANSWERS), "--quiet", "1s", "--yes")
     load.deploy(new, App(stack, "next", OWNER))
     return new
 
@@ -244,11 +247,11 @@ def without_views(stack: ExitStack, load: Load, old: App) -> App:
 def widen() -> None:
     # Rails made 32-bit keys before version 5.1.
     sql("ALTER TABLE users ALTER id TYPE integer")
-    assert "ignored_columns" in run(IDGEN, "migrate", "start", "users", "--to", "bigint", "--accept=column-order")
-    run(IDGEN, "migrate", "advance", "users", "--to", "constrained")
+    assert "ignored_columns" in run(IDGEN, "migrate", "plan", "users", "--to", "bigint")
+    run(IDGEN, "migrate", "prepare", "users", "--to", "bigint", "--accept=column-order")
     with ExitStack() as stack:
         client = Client(0, [App(stack, "old", OWNER)])
-        run(IDGEN, "migrate", "advance", "users", "--yes")
+        run(IDGEN, "migrate", "finish", "users", "--yes")
         client.write("eager_load seed-1")
         for _ in range(10):
             client.turn()

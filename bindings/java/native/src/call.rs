@@ -1,6 +1,6 @@
-//! What all native methods share: exceptions, waits, and the conversion of values.
+//! What all native methods share: exceptions, and the conversion of values.
 
-use idgen_binding::{Error, Kind, Language, Pending, SLICE, guard};
+use idgen_binding::{Error, Language, guard};
 use jni::errors::ThrowRuntimeExAndDefault;
 use jni::objects::{JClass, JLongArray, JObjectArray, JString};
 use jni::sys::jlong;
@@ -47,28 +47,6 @@ pub(crate) fn run<'local, T: Default>(
     });
     // This leaves an exception in place if one was thrown.
     outcome.resolve::<ThrowRuntimeExAndDefault>()
-}
-
-/// Waits for the call to end, or for the Java thread to be interrupted.
-pub(crate) fn wait<T: Send + 'static>(
-    env: &mut Env<'_>,
-    mut call: Pending<T>,
-) -> Result<T, Failure> {
-    loop {
-        if let Some(result) = call.wait(SLICE) {
-            return Ok(result?);
-        }
-
-        let class = own_class(env)?;
-        let name = jni_str!("isInterrupted");
-        let is_interrupted =
-            env.call_static_method(&class, name, jni_sig!(() -> bool), &[])?.z()?;
-        env.delete_local_ref(class);
-        if is_interrupted {
-            let message = "the thread was interrupted while it waited";
-            return Err(Error::new(Kind::Unavailable, message).into());
-        }
-    }
 }
 
 /// Returns the class whose native method is running. The thread's context class loader cannot be

@@ -4,8 +4,8 @@
 //! fields. A handle in such a field would then keep its node id after each reload.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::Duration;
-use std::{ptr, thread};
 
 use idgen_binding::{Error, Kind};
 use jni::objects::{JClass, JObject};
@@ -13,6 +13,7 @@ use jni::refs::Weak;
 use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str, sys};
 
 use crate::call::run;
+use crate::daemon;
 use crate::handle::Address;
 
 const PAUSE_MILLIS: sys::jlong = 1_000;
@@ -26,12 +27,10 @@ static OWNERS: Mutex<Owners> = Mutex::new(None);
 pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address: Address) {
     run(env, |env| {
         let owner = env.new_weak_ref(owner)?;
-        let jvm = JavaVM::singleton()?;
 
         let mut owners = owners();
         if owners.is_none() {
-            let thread = thread::Builder::new().name("idgen-free".into());
-            let started = idgen_binding::without_signals(|| thread.spawn(move || watch(&jvm)));
+            let started = daemon::spawn(c"idgen-free", watch);
             started.map_err(|error| Error::new(Kind::Unavailable, error))?;
         }
         owners.get_or_insert_default().push((owner, address));
@@ -41,17 +40,6 @@ pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address
 
 /// Frees the handles of collected objects once per second, until the process exits.
 fn watch(jvm: &JavaVM) {
-    // A daemon thread does not keep the JVM from exiting.
-    let raw = jvm.get_raw();
-    let mut env = ptr::null_mut();
-    let mut how = sys::JavaVMAttachArgs {
-        version: sys::JNI_VERSION_1_4,
-        name: c"idgen-free".as_ptr().cast_mut(),
-        group: ptr::null_mut(),
-    };
-    // SAFETY: the pointers are valid. Once the JVM has ended, it blocks the calls of a daemon.
-    unsafe { ((**raw).v1_4.AttachCurrentThreadAsDaemon)(raw, &raw mut env, (&raw mut how).cast()) };
-
     loop {
         pause(jvm);
 

@@ -5,24 +5,28 @@ use jni::objects::{JClass, JString};
 use jni::sys::jboolean;
 use jni::{EnvUnowned, jni_mangle};
 
-use crate::call::{run, text, wait};
+use crate::call::{run, text};
 use crate::handle::{Address, Handle};
+use crate::pending::{Outcome, Started};
 use crate::slot::Slot;
 
-/// Returns null if the handle needs no store.
+/// Starts a call whose result is one string, which is null if the handle needs no store.
 #[jni_mangle("idgen.Native")]
-pub fn origin<'local>(
-    env: EnvUnowned<'local>,
-    _: JClass<'local>,
+pub fn origin(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
     handle: Address,
     with_password: jboolean,
-) -> JString<'local> {
-    run(env, |env| {
-        let origin = match handle.ids() {
-            Ok(ids) => wait(env, ids.get()?.origin(with_password))?,
-            Err(_) => Some(wait(env, handle.sequence()?.get()?.origin(with_password))?),
-        };
-        Ok(origin.map(|origin| env.new_string(origin)).transpose()?.unwrap_or_default())
+) -> Started {
+    run(env, |_| match handle.ids() {
+        Ok(ids) => {
+            let call = ids.get()?.origin(with_password);
+            Ok(Started::new(call, |origin| Outcome::Texts(vec![origin])))
+        }
+        Err(_) => {
+            let call = handle.sequence()?.get()?.origin(with_password);
+            Ok(Started::new(call, |origin| Outcome::Texts(vec![Some(origin)])))
+        }
     })
 }
 
@@ -46,9 +50,9 @@ pub fn copy_sequence(
     _: JClass<'_>,
     name: JString<'_>,
     origin: JString<'_>,
-) -> Address {
+) -> Started {
     run(env, |env| {
         let call = Sequence::open_copy(text(env, &name)?, text(env, &origin)?);
-        Ok(Address::of(Handle::Sequence(Slot::new(wait(env, call)?))))
+        Ok(Started::new(call, Outcome::of_sequence))
     })
 }

@@ -2,7 +2,8 @@
 //!
 //! Such a call is several times as fast, and may use Java's arrays in place. But the garbage
 //! collector must wait for its end. So these functions only use what is in memory, and return 0 or
-//! `false` otherwise, also after a panic. Java then calls a JNI method, which waits or throws.
+//! `false` otherwise, also after a panic. Java then falls back on JNI, where it can wait or
+//! get an exception.
 //!
 //! **Invariant:** no function here waits, closes a handle, or calls the JVM.
 

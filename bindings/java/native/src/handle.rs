@@ -1,6 +1,6 @@
 //! What a Java object owns in native memory.
 
-use idgen_binding::{Error, Ids, Kind, PublicIds, Scheme, Sequence};
+use idgen_binding::{Error, Ids, Kind, Pending, PublicIds, Scheme, Sequence};
 use jni::objects::{JClass, JString};
 use jni::sys::jlong;
 use jni::{EnvUnowned, jni_mangle};
@@ -33,6 +33,26 @@ impl Address {
     pub(crate) unsafe fn free(self) {
         // SAFETY: the address is from `of`.
         drop(unsafe { Box::from_raw(self.0 as *mut Handle) });
+    }
+
+    /// Closes the handle at once if that needs no store, and otherwise returns the call that does.
+    pub(crate) fn close(&self) -> Result<Option<Pending<()>>, Error> {
+        match self.handle() {
+            Handle::Ids(slot) => {
+                let Some(ids) = slot.take() else { return Ok(None) };
+
+                // Programs may close a handle from `withField` in each request. It has no lease to end.
+                let is_derived = !std::ptr::eq(ids.owner(), &raw const ids);
+                if is_derived {
+                    return ids.close().map(|()| None);
+                }
+                Ok(Some(Pending::blocking(move || ids.close())))
+            }
+            Handle::Sequence(slot) => {
+                Ok(slot.take().map(|sequence| Pending::blocking(move || sequence.close())))
+            }
+            Handle::Public(_) | Handle::Scheme(_) => Ok(None),
+        }
     }
 
     /// See [`Slot::if_busy`].
@@ -91,15 +111,10 @@ impl Address {
     }
 }
 
-#[jni_mangle("idgen.Native")]
-pub fn close(env: EnvUnowned<'_>, _: JClass<'_>, address: Address) {
-    run(env, |_| match address.handle() {
-        Handle::Ids(ids) => Ok(ids.take().map_or(Ok(()), |ids| ids.close())?),
-        Handle::Sequence(sequence) => {
-            Ok(sequence.take().map_or(Ok(()), |sequence| sequence.close())?)
-        }
-        Handle::Public(_) | Handle::Scheme(_) => Ok(()),
-    });
+impl From<Address> for jlong {
+    fn from(address: Address) -> Self {
+        address.0
+    }
 }
 
 #[jni_mangle("idgen.Native")]

@@ -1,19 +1,26 @@
 //! The methods behind the class `Ids`.
+//!
+//! A method whose name begins with `try_` uses only what is in memory. If it has no result, Java
+//! starts the call that waits.
 
-use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use idgen_binding::{Error, Ids, Options};
 use jni::objects::{JClass, JLongArray, JString};
 use jni::sys::{jboolean, jint, jlong};
-use jni::{Env, EnvUnowned, jni_mangle};
+use jni::{EnvUnowned, jni_mangle};
 
-use crate::call::{
-    Failure, Strings, halves, longs, optional_text, run, strings, text, wait, whole,
-};
+use crate::call::{Strings, halves, longs, optional_text, run, strings, text, whole};
 use crate::handle::{Address, Handle};
+use crate::pending::{Outcome, Started};
 use crate::slot::Slot;
+
+/// Stands for no id. As an id, it would be the very last one of a layout, which is then skipped.
+const NO_ID: jlong = -1;
+
+/// How many ids `try_fill` generates at a time. They fit in the CPU's L1 cache.
+const CHUNK: usize = 1_024;
 
 /// A negative `node` or `max_wait_nanos` means the default.
 #[jni_mangle("idgen.Native")]
@@ -29,7 +36,7 @@ pub fn open_ids(
     declines_reserve: jboolean,
     block_bits: jint,
     origin: JString<'_>,
-) -> Address {
+) -> Started {
     run(env, |env| {
         let options = Options {
             store: optional_text(env, &store)?,
@@ -41,8 +48,8 @@ pub fn open_ids(
             origin: optional_text(env, &origin)?,
             ..Options::of(text(env, &scheme)?)
         };
-        let ids = wait(env, Ids::open_measured(options, is_measured))?;
-        Ok(Address::of(Handle::Ids(Slot::of_ids(ids))))
+        let call = Ids::open_measured(options, is_measured);
+        Ok(Started::new(call, |ids| Outcome::Opened(Handle::Ids(Slot::of_ids(ids)))))
     })
 }
 
@@ -60,60 +67,86 @@ pub fn ids_for_test(
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn next_long(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
-    run(env, |env| Ok(halves(next(env, &ids.ids()?.get()?)?)[1]))
+pub fn try_long(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
+    run(env, |_| Ok(ids.ids()?.with(Ids::try_generate)?.map_or(NO_ID, |id| halves(id)[1])))
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn next_halves<'local>(
+pub fn try_halves<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     ids: Address,
 ) -> JLongArray<'local> {
-    run(env, |env| {
-        let id = next(env, &ids.ids()?.get()?)?;
-        longs(env, &halves(id))
+    run(env, |env| match ids.ids()?.with(Ids::try_generate)? {
+        Some(id) => longs(env, &halves(id)),
+        None => Ok(JLongArray::null()),
     })
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn next_text<'local>(
+pub fn try_text<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     ids: Address,
 ) -> JString<'local> {
-    run(env, |env| {
-        let ids = ids.ids()?.get()?;
-        let id = next(env, &ids)?;
-        Ok(env.new_string(ids.text(id).as_str())?)
+    run(env, |env| match ids.ids()?.with(|ids| ids.try_generate().map(|id| ids.text(id)))? {
+        Some(text) => Ok(env.new_string(text.as_str())?),
+        None => Ok(JString::null()),
     })
 }
 
-fn next(env: &mut Env<'_>, ids: &Ids) -> Result<u128, Failure> {
-    ids.try_generate().map_or_else(|| wait(env, ids.generate()), Ok)
+/// Starts a call whose result is the halves of an id.
+#[jni_mangle("idgen.Native")]
+pub fn generate(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> Started {
+    run(env, |_| Ok(Started::new(ids.ids()?.get()?.generate(), Outcome::of_id)))
 }
 
+/// Starts a call whose result is the next 64-bit ids for an array that lacks `missing` ones.
 #[jni_mangle("idgen.Native")]
-pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_>, count: jint) {
-    let mut filled = fill_at_once(&env, ids, &out, count).unwrap_or(0);
-    if count > 0 && filled == count {
-        return;
+pub fn generate_chunk(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, missing: jint) -> Started {
+    run(env, |_| {
+        // Busy threads would take the rest of the tick, so one id for each wait is too few.
+        let count = usize::try_from(missing).map_err(Error::invalid)?.min(CHUNK);
+        let call = ids.ids()?.get()?.generate_batch(count);
+        Ok(Started::new(call, |ids| Outcome::Longs(ids.iter().map(|&id| halves(id)[1]).collect())))
+    })
+}
+
+/// Fills the array from the index `start` towards `end`, and returns the index that it has reached.
+#[jni_mangle("idgen.Native")]
+pub fn try_fill(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    ids: Address,
+    out: JLongArray<'_>,
+    start: jint,
+    end: jint,
+) -> jint {
+    let mut reached =
+        if start == 0 { fill_at_once(&env, ids, &out, end).unwrap_or(0) } else { start };
+    if end > 0 && reached == end {
+        return end;
     }
 
     run(env, |env| {
-        let count = usize::try_from(count - filled).map_err(Error::invalid)?;
-        // Both closures need the environment, but they never run at the same time.
-        let env = RefCell::new(env);
+        let ids = ids.ids()?.get()?;
+        if ids.is_closed() {
+            return Err(Error::closed().into());
+        }
+
+        let mut missing = usize::try_from(end - reached).map_err(Error::invalid)?;
+        let mut words = vec![0; missing.min(CHUNK)];
         let mut chunk = Vec::new();
-        let write = |words: &[u128]| -> Result<(), Failure> {
+        while let made @ 1.. = ids.try_fill(&mut words[..missing.min(CHUNK)]) {
             chunk.clear();
-            chunk.extend(words.iter().map(|&id| halves(id)[1]));
-            out.set_region(&env.borrow(), filled, &chunk)?;
-            filled += jint::try_from(words.len()).map_err(Error::invalid)?;
-            Ok(())
-        };
-        ids.ids()?.get()?.fill(count, write, |call| wait(&mut env.borrow_mut(), call))
-    });
+            chunk.extend(words[..made].iter().map(|&id| halves(id)[1]));
+            out.set_region(env, reached, &chunk)?;
+
+            reached += jint::try_from(made).map_err(Error::invalid)?;
+            missing -= made;
+        }
+        Ok(reached)
+    })
 }
 
 /// Fills the front of a short array without a lock or an allocation, and returns the number of ids.
@@ -136,32 +169,34 @@ fn fill_at_once(
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn next_long_for(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, shard: jlong) -> jlong {
-    let at_once = || ids.if_busy_ids(|ids| ids.try_generate_for(shard.cast_unsigned()));
-    let id = catch_unwind(AssertUnwindSafe(at_once)).ok().flatten();
-    halves(id.unwrap_or_else(|| run(env, |env| next_for(env, ids, shard))))[1]
+pub fn try_long_for(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, shard: jlong) -> jlong {
+    let attempt = |ids: &Ids| ids.try_generate_for(shard.cast_unsigned());
+    let id = catch_unwind(AssertUnwindSafe(|| ids.if_busy_ids(attempt))).ok().flatten();
+    let id = id.or_else(|| run(env, |_| Ok(ids.ids()?.with(attempt)?)));
+    id.map_or(NO_ID, |id| halves(id)[1])
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn next_halves_for<'local>(
+pub fn try_halves_for<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     ids: Address,
     shard: jlong,
 ) -> JLongArray<'local> {
-    run(env, |env| {
-        let id = next_for(env, ids, shard)?;
-        longs(env, &halves(id))
+    run(env, |env| match ids.ids()?.with(|ids| ids.try_generate_for(shard.cast_unsigned()))? {
+        Some(id) => longs(env, &halves(id)),
+        None => Ok(JLongArray::null()),
     })
 }
 
-fn next_for(env: &mut Env<'_>, ids: Address, shard: jlong) -> Result<u128, Failure> {
-    let ids = ids.ids()?.get()?;
-    let unsigned = shard.cast_unsigned();
-    let Some(id) = ids.try_generate_for(unsigned) else {
-        return wait(env, ids.generate_for(unsigned)).map_err(|failure| with_sign(failure, shard));
-    };
-    Ok(id)
+/// Starts a call whose result is the halves of an id.
+#[jni_mangle("idgen.Native")]
+pub fn generate_for(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, shard: jlong) -> Started {
+    run(env, |_| {
+        let call = ids.ids()?.get()?.generate_for(shard.cast_unsigned());
+        let call = async move { call.await.map_err(|error| with_sign(error, shard)) };
+        Ok(Started::new(call, Outcome::of_id))
+    })
 }
 
 #[jni_mangle("idgen.Native")]
@@ -174,30 +209,35 @@ pub fn with_field(
 ) -> Address {
     run(env, |env| {
         let ids = ids.ids()?.get()?.with_field(&text(env, &name)?, value.cast_unsigned());
-        let ids = ids.map_err(|error| with_sign(error.into(), value))?;
+        let ids = ids.map_err(|error| with_sign(error, value))?;
         Ok(Address::of(Handle::Ids(Slot::of_ids(ids))))
     })
 }
 
 /// Rewrites an error so that it shows a rejected `long` with its sign, as the caller wrote it.
-fn with_sign(mut failure: Failure, value: jlong) -> Failure {
+fn with_sign(mut error: Error, value: jlong) -> Error {
     // Parsed text: the message must show the value in plain decimal digits.
-    if let Failure::Idgen(error) = &mut failure {
-        error.message =
-            error.message.replace(&value.cast_unsigned().to_string(), &value.to_string()).into();
-    }
-    failure
+    error.message =
+        error.message.replace(&value.cast_unsigned().to_string(), &value.to_string()).into();
+    error
 }
 
+/// Observes an id at once if that needs no store, and otherwise starts a call.
 #[jni_mangle("idgen.Native")]
-pub fn observe(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, high: jlong, low: jlong) {
-    run(env, |env| {
+pub fn observe(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    ids: Address,
+    high: jlong,
+    low: jlong,
+) -> Started {
+    run(env, |_| {
         let id = whole(high, low);
-        match ids.ids()?.with(|ids| ids.try_observe(id))?? {
-            true => Ok(()),
-            false => wait(env, ids.ids()?.get()?.observe(id)),
+        if ids.ids()?.with(|ids| ids.try_observe(id))?? {
+            return Ok(Started::DONE);
         }
-    });
+        Ok(Started::new(ids.ids()?.get()?.observe(id), |()| Outcome::NOTHING))
+    })
 }
 
 #[jni_mangle("idgen.Native")]

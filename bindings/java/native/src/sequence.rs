@@ -9,12 +9,12 @@ use idgen::clock::{Clock, SystemClock};
 use idgen_binding::{Run, Sequence, batch_size, guard};
 use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
-use jni::{Env, EnvUnowned, jni_mangle};
+use jni::{EnvUnowned, jni_mangle};
 use once_cell::race::OnceBox;
 
-use crate::call::{Failure, Strings, longs, optional_text, run, strings, text, wait};
-use crate::handle::{Address, Handle};
-use crate::slot::Slot;
+use crate::call::{Strings, longs, optional_text, run, strings, text};
+use crate::handle::Address;
+use crate::pending::{Outcome, Started};
 
 /// Java takes a *run* of numbers, and may issue them without a native call until this value changes.
 /// It is incremented a millisecond after a run was taken. Java then calls the library again, so a
@@ -29,12 +29,12 @@ pub fn open_sequence(
     name: JString<'_>,
     store: JString<'_>,
     create_at: jlong,
-) -> Address {
+) -> Started {
     run(env, |env| {
         let name = text(env, &name)?;
         let store = optional_text(env, &store)?;
         let call = Sequence::open(name, store, create_at.try_into().ok());
-        Ok(Address::of(Handle::Sequence(Slot::new(wait(env, call)?))))
+        Ok(Started::new(call, Outcome::of_sequence))
     })
 }
 
@@ -45,34 +45,50 @@ pub fn try_number(_: EnvUnowned<'_>, _: JClass<'_>, sequence: Address) -> jlong 
     taken.ok().flatten().map_or(-1, |taken| taken.first.cast_signed())
 }
 
+/// Returns null if the numbers are not in memory.
 #[jni_mangle("idgen.Native")]
-pub fn next_numbers<'local>(
+pub fn try_numbers<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     sequence: Address,
     count: jint,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let taken = take(env, sequence, batch_size(count.into())? as u64)?;
-        longs(env, &taken.numbers().map(u64::cast_signed).collect::<Vec<_>>())
+        let count = batch_size(count.into())? as u64;
+        match sequence.sequence()?.get()?.try_take(count) {
+            Some(taken) => longs(env, &numbers(taken)),
+            None => Ok(JLongArray::null()),
+        }
     })
 }
 
+/// Returns null if the numbers are not in memory.
 #[jni_mangle("idgen.Native")]
-pub fn next_texts<'local>(
+pub fn try_texts<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     sequence: Address,
     count: jint,
 ) -> Strings<'local> {
-    run(env, |env| {
-        let sequence = sequence.sequence()?.get()?;
-        let count = batch_size(count.into())?;
-        let texts = match sequence.try_take_texts(count) {
-            Some(texts) => texts,
-            None => wait(env, sequence.take_texts(count))?,
-        };
-        strings(env, texts.into_iter().map(Some).collect())
+    run(env, |env| match sequence.sequence()?.get()?.try_take_texts(batch_size(count.into())?) {
+        Some(texts) => strings(env, texts.into_iter().map(Some).collect()),
+        None => Ok(Strings::null()),
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn take_numbers(env: EnvUnowned<'_>, _: JClass<'_>, sequence: Address, count: jint) -> Started {
+    run(env, |_| {
+        let call = sequence.sequence()?.get()?.take(batch_size(count.into())? as u64);
+        Ok(Started::new(call, |taken| Outcome::Longs(numbers(taken))))
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn take_texts(env: EnvUnowned<'_>, _: JClass<'_>, sequence: Address, count: jint) -> Started {
+    run(env, |_| {
+        let call = sequence.sequence()?.get()?.take_texts(batch_size(count.into())?);
+        Ok(Started::new(call, |texts| Outcome::Texts(texts.into_iter().map(Some).collect())))
     })
 }
 
@@ -144,7 +160,6 @@ fn end_epoch_soon() -> bool {
     true
 }
 
-fn take(env: &mut Env<'_>, sequence: Address, count: u64) -> Result<Run, Failure> {
-    let sequence = sequence.sequence()?.get()?;
-    sequence.try_take(count).map_or_else(|| wait(env, sequence.take(count)), Ok)
+fn numbers(taken: Run) -> Vec<jlong> {
+    taken.numbers().map(u64::cast_signed).collect()
 }

@@ -23,11 +23,12 @@ final class Handle {
         }
     }
 
+    /** Returns the description of the store for a copy of this handle, or null if it needs no store. */
+    String origin(boolean withPassword) {
+        return call(handle -> Pending.strings(Native.origin(handle, withPassword)))[0];
+    }
+
     synchronized void close() {
-        try {
-            Native.close(address);
-        } finally {
-            Reference.reachabilityFence(this);
-        }
+        Pending.finish(call(Native::close));
     }
 }

@@ -85,7 +85,12 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     public long nextLong() {
         scheme.require(Long.SIZE);
         long id = Direct.nextLong(handle);
-        return id != 0 ? id : handle.call(Native::nextLong);
+        if (id != 0) {
+            return id;
+        }
+
+        id = handle.call(Native::tryLong);
+        return id != Native.NONE ? id : awaitId()[1];
     }
 
     /** The same as {@link #nextLong}. */
@@ -98,21 +103,32 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     public UUID nextUuid() {
         scheme.require(2 * Long.SIZE);
         long[] direct = Direct.nextHalves(handle);
-        long[] id = direct != null ? direct : handle.call(Native::nextHalves);
+        long[] id = direct != null ? direct : nextHalves();
         return new UUID(id[0], id[1]);
     }
 
     /** Returns the next id as a string, in the scheme's default encoding. */
     public String nextString() {
         String id = Direct.nextText(handle);
-        return id != null ? id : handle.call(Native::nextText);
+        return id != null ? id : nextText();
     }
 
     /** Fills the array with ids of a 64-bit scheme. This is the fastest way to get many ids. */
     public void fill(long[] ids) {
         scheme.require(Long.SIZE);
+        Objects.requireNonNull(ids, "ids");
+
         try {
-            Native.fill(handle.address, Objects.requireNonNull(ids, "ids"), ids.length);
+            int filled = Native.tryFill(handle.address, ids, 0, ids.length);
+            while (filled < ids.length) {
+                long[] chunk = Pending.longs(Native.generateChunk(handle.address, ids.length - filled));
+                System.arraycopy(chunk, 0, ids, filled, chunk.length);
+                filled += chunk.length;
+
+                if (filled < ids.length) {
+                    filled = Native.tryFill(handle.address, ids, filled, ids.length);
+                }
+            }
         } finally {
             Reference.reachabilityFence(handle);
         }
@@ -140,7 +156,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     public long nextLongFor(long shard) {
         scheme.require(Long.SIZE);
         try {
-            return Native.nextLongFor(handle.address, shard);
+            long id = Native.tryLongFor(handle.address, shard);
+            return id != Native.NONE ? id : awaitIdFor(shard)[1];
         } finally {
             Reference.reachabilityFence(handle);
         }
@@ -149,7 +166,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     /** Returns the next id of a 128-bit scheme for the given shard. */
     public UUID nextUuidFor(long shard) {
         scheme.require(2 * Long.SIZE);
-        long[] id = handle.call(ids -> Native.nextHalvesFor(ids, shard));
+        long[] ready = handle.call(ids -> Native.tryHalvesFor(ids, shard));
+        long[] id = ready != null ? ready : awaitIdFor(shard);
         return new UUID(id[0], id[1]);
     }
 
@@ -268,9 +286,27 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return new Ids(address, settings, isCopy, base.with(name, value));
     }
 
+    private long[] nextHalves() {
+        long[] id = handle.call(Native::tryHalves);
+        return id != null ? id : awaitId();
+    }
+
+    private String nextText() {
+        String id = handle.call(Native::tryText);
+        return id != null ? id : scheme.write(awaitId(), Scheme.DEFAULT_FORM);
+    }
+
+    private long[] awaitId() {
+        return handle.call(ids -> Pending.longs(Native.generate(ids)));
+    }
+
+    private long[] awaitIdFor(long shard) {
+        return handle.call(ids -> Pending.longs(Native.generateFor(ids, shard)));
+    }
+
     private void observeHalves(long[] id) {
         try {
-            Native.observe(handle.address, id[0], id[1]);
+            Pending.await(Native.observe(handle.address, id[0], id[1]));
         } finally {
             Reference.reachabilityFence(handle);
         }

@@ -2,8 +2,14 @@ package idgen;
 
 import java.nio.ByteBuffer;
 
-/** The methods of the native library, and those that it calls. Its source describes each. */
+/**
+ * The methods of the native library, and those that it calls. Its source describes each. No method waits: those that
+ * would return the address of a started call, for {@link Pending}.
+ */
 final class Native {
+    /** What a method whose name begins with {@code try} returns if it has no {@code long}. The others return null. */
+    static final long NONE = -1;
+
     private static final System.Logger LOG = System.getLogger("idgen");
 
     static {
@@ -28,7 +34,7 @@ final class Native {
     static native long openIds(String scheme, String store, long node, long maxWaitNanos, boolean spread,
         boolean isMeasured, boolean declinesReserve, int blockBits, String origin);
 
-    static native String origin(long handle, boolean withPassword);
+    static native long origin(long handle, boolean withPassword);
 
     static native boolean isLocal(long ids);
 
@@ -38,21 +44,27 @@ final class Native {
 
     static native long idsForTest(String scheme, long seed);
 
-    static native long nextLong(long ids);
+    static native long tryLong(long ids);
 
-    static native String nextText(long ids);
+    static native long[] tryHalves(long ids);
 
-    static native void fill(long ids, long[] out, int count);
+    static native String tryText(long ids);
 
-    static native long[] nextHalves(long ids);
+    static native long generate(long ids);
 
-    static native long nextLongFor(long ids, long shard);
+    static native int tryFill(long ids, long[] out, int start, int end);
 
-    static native long[] nextHalvesFor(long ids, long shard);
+    static native long generateChunk(long ids, int missing);
+
+    static native long tryLongFor(long ids, long shard);
+
+    static native long[] tryHalvesFor(long ids, long shard);
+
+    static native long generateFor(long ids, long shard);
 
     static native long withField(long ids, String name, long value);
 
-    static native void observe(long ids, long high, long low);
+    static native long observe(long ids, long high, long low);
 
     static native String metrics(long handle);
 
@@ -98,9 +110,13 @@ final class Native {
 
     static native long tryNumber(long sequence);
 
-    static native long[] nextNumbers(long sequence, int count);
+    static native long[] tryNumbers(long sequence, int count);
 
-    static native String[] nextTexts(long sequence, int count);
+    static native String[] tryTexts(long sequence, int count);
+
+    static native long takeNumbers(long sequence, int count);
+
+    static native long takeTexts(long sequence, int count);
 
     static native long[] exchange(long sequence, long unused, long count);
 
@@ -110,7 +126,11 @@ final class Native {
 
     static native long[] directFunctions();
 
-    static native void close(long handle);
+    static native long close(long handle);
+
+    static native Object poll(long call, Thread thread);
+
+    static native void release(long call);
 
     static native void freeWith(Object owner, long handle);
 
@@ -127,10 +147,6 @@ final class Native {
             case "unavailable" -> new UnavailableException(message);
             default -> new IdgenException(message);
         };
-    }
-
-    private static boolean isInterrupted() {
-        return Thread.currentThread().isInterrupted();
     }
 
     private static void log(String level, String message) {

@@ -7,8 +7,6 @@ import java.nio.ByteOrder;
 
 /** Numbers of a sequence that Java issues without a native call, for a millisecond at most. */
 final class Run {
-    static final long NONE = -1;
-
     private static final ByteBuffer EPOCH = Native.epoch();
     private static final VarHandle LONGS = MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
     /** An {@code AtomicLong} would be one more object to load for each number. */
@@ -28,13 +26,13 @@ final class Run {
         epoch = parts[3];
     }
 
-    /** Returns a number, or {@link #NONE}. */
+    /** Returns a number, or {@link Native#NONE}. */
     long next() {
         if ((long) LONGS.getAcquire(EPOCH, 0) != epoch) {
-            return NONE;
+            return Native.NONE;
         }
         long index = (long) TAKEN.getAndAdd(this, 1L);
-        return index < count ? first + index * step : NONE;
+        return index < count ? first + index * step : Native.NONE;
     }
 
     long issued() {

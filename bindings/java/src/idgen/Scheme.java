@@ -140,7 +140,7 @@ public final class Scheme {
         return id != null ? id : handle.call(scheme -> Native.parse(scheme, text, form));
     }
 
-    private String write(long[] id, int form) {
+    String write(long[] id, int form) {
         long high = id[0];
         long low = id[1];
         String text = Direct.format(handle, high, low, form);

@@ -25,6 +25,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     private final String name;
     private final Handle handle;
+    private final CallerQueue callers;
     private final boolean sendsPassword;
     /** What this handle was deserialised from, or null. */
     private final Shared.SequenceCopy copied;
@@ -39,6 +40,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     private Sequence(String name, long address, boolean sendsPassword, Shared.SequenceCopy copied) {
         this.name = name;
         this.handle = new Handle(address);
+        this.callers = new CallerQueue(name);
         this.sendsPassword = sendsPassword;
         this.copied = copied;
         synchronized (OPEN) {
@@ -47,7 +49,8 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     }
 
     static Sequence copy(Shared.SequenceCopy copied) {
-        return new Sequence(copied.name(), Native.copySequence(copied.name(), copied.origin()), false, copied);
+        long address = Pending.address(Native.copySequence(copied.name(), copied.origin()));
+        return new Sequence(copied.name(), address, false, copied);
     }
 
     /** Returns the unused numbers of all runs before the call, so that the metrics do not count them as issued. */
@@ -83,7 +86,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     /** Returns the next number. */
     public long nextLong() {
         long number = tryNext();
-        return number == Run.NONE ? nextLongs(1)[0] : number;
+        return number == Native.NONE ? nextLongs(1)[0] : number;
     }
 
     /** The same as {@link #nextLong}. */
@@ -94,18 +97,23 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     /** Returns {@code count} consecutive numbers, from 1 to 10,000,000. */
     public long[] nextLongs(int count) {
-        return withoutRun(sequence -> Native.nextNumbers(sequence, count));
+        return withoutRun(sequence -> callers.take(
+            () -> Native.tryNumbers(sequence, count),
+            () -> Pending.longs(Native.takeNumbers(sequence, count))));
     }
 
     /** Returns the next number as a string. A dated sequence has only strings, such as {@code INV-2026-00001}. */
     public String nextString() {
         long number = tryNext();
-        return number == Run.NONE ? nextStrings(1).getFirst() : Long.toString(number);
+        return number == Native.NONE ? nextStrings(1).getFirst() : Long.toString(number);
     }
 
     /** Returns {@code count} consecutive numbers as strings, from 1 to 10,000,000. */
     public List<String> nextStrings(int count) {
-        return List.of(withoutRun(sequence -> Native.nextTexts(sequence, count)));
+        String[] texts = withoutRun(sequence -> callers.take(
+            () -> Native.tryTexts(sequence, count),
+            () -> Pending.strings(Native.takeTexts(sequence, count))));
+        return List.of(texts);
     }
 
     /**
@@ -130,18 +138,18 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         return withoutRun(Native::metrics);
     }
 
-    /** Returns a number of a plain sequence if one is in memory, and otherwise {@link Run#NONE}. */
+    /** Returns a number of a plain sequence if one is in memory, and otherwise {@link Native#NONE}. */
     private long tryNext() {
         Run current = run;
-        long number = current == null ? Run.NONE : current.next();
-        return number == Run.NONE ? fromMemory() : number;
+        long number = current == null ? Native.NONE : current.next();
+        return number == Native.NONE ? fromMemory() : number;
     }
 
     private long fromMemory() {
         synchronized (turn) {
             // Another thread may have just begun one.
-            long number = run == null ? Run.NONE : run.next();
-            if (number != Run.NONE || takers > 0) {
+            long number = run == null ? Native.NONE : run.next();
+            if (number != Native.NONE || takers > 0) {
                 return number;
             }
             boolean isBusy = run == null ? isBusy() : run.issued() >= BUSY_CALLS;
@@ -192,8 +200,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     }
 
     private Object writeReplace() {
-        return copied != null ? copied
-            : new Shared.SequenceCopy(name, handle.call(sequence -> Native.origin(sequence, sendsPassword)));
+        return copied != null ? copied : new Shared.SequenceCopy(name, handle.origin(sendsPassword));
     }
 
     /** A builder for a handle with custom settings. */
@@ -233,7 +240,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
         /** Opens the handle. */
         public Sequence open() {
-            return new Sequence(name, Native.openSequence(name, store, createAt), sendPassword, null);
+            return new Sequence(name, Pending.address(Native.openSequence(name, store, createAt)), sendPassword, null);
         }
     }
 }

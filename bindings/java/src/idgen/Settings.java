@@ -62,7 +62,8 @@ record Settings(
     }
 
     private long open(int bits) {
-        return Native.openIds(scheme, store, node, maxWaitNanos, spread, measured, declinesReserve, bits, origin);
+        long call = Native.openIds(scheme, store, node, maxWaitNanos, spread, measured, declinesReserve, bits, origin);
+        return Pending.address(call);
     }
 
     private Object readResolve() {

@@ -51,7 +51,7 @@ final class Shared {
         if (settings.origin() != null) {
             return settings;
         }
-        Settings copy = settings.forCopy(handle.call(ids -> Native.origin(ids, settings.sendsPassword())));
+        Settings copy = settings.forCopy(handle.origin(settings.sendsPassword()));
         SENT.put(original, copy);
         return copy;
     }

@@ -194,7 +194,7 @@ class IdsTest {
         Direct.link();
         assertEquals(0, Direct.nextLong(scheme));
 
-        String message = assertThrows(IdgenException.class, () -> scheme.call(Native::nextLong)).getMessage();
+        String message = assertThrows(IdgenException.class, () -> scheme.call(Native::tryLong)).getMessage();
         assertTrue(message.contains("the handle has another type"), message);
     }
 
@@ -235,7 +235,7 @@ class IdsTest {
         Handle scheme = new Handle(Native.findScheme("ulid"));
         inThread(() -> {
             Thread.currentThread().setContextClassLoader(new URLClassLoader(jar, null));
-            return assertThrows(IdgenException.class, () -> scheme.call(Native::nextLong));
+            return assertThrows(IdgenException.class, () -> scheme.call(Native::tryLong));
         }).get();
     }
 

@@ -115,7 +115,7 @@ class MetricsTest {
     }
 
     /** Returns the address of a new fleet, in which sequences can be created. */
-    private static String setUp(String store) throws IOException {
+    static String setUp(String store) throws IOException {
         var command = new ProcessBuilder(System.getenv("IDGEN_TEST_COMMAND"), "store", "setup", store, "--json");
         Process process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
         return new ObjectMapper().readTree(process.getInputStream()).get("address").asText();

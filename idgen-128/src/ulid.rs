@@ -25,7 +25,7 @@ use idgen_core::generator::{BuildError, Builder, Monotonic, Ready, SharedMonoton
 /// | [`generate`](Self::generate), [`builder`](Self::builder), `idgen::Ids` | a counter and new random bits | cannot be guessed |
 /// | [`generator`](Self::generator), [`monotonic`](Self::monotonic) | adds 1 | can be guessed |
 ///
-/// The first kind uses a 20-bit counter, and draws 60 new random bits for each id. The second is
+/// The first kind uses a 19-bit counter, and draws 60 new random bits for each id. The second is
 /// the specification's monotonic mode: each id is the previous id plus 1.
 ///
 /// # Example
@@ -64,15 +64,20 @@ impl IdScheme for Ulid {
 }
 
 impl Ulid {
-    /// The layout that `generate` and `builder` use: 44 bits of time, a 20-bit counter and 60
+    /// The layout that `generate` and `builder` use: 44 bits of time, a 19-bit counter and 60
     /// random bits. The top 4 bits of the 48-bit timestamp are always zero, so these generators
     /// work only until the year 2527.
+    ///
+    /// The counter skips bit 63, which is always zero. Java's `UUID` compares its two halves as
+    /// signed numbers, so a counter that changed this bit would put the ids out of order.
     pub const COUNTED: Layout = Layout::new(
         128,
         &[
             Field::new(Kind::Unused, 4),
             Field::new(Kind::Tick, 44).named("timestamp"),
-            Field::new(Kind::Sequence, 20).named("counter"),
+            Field::new(Kind::Sequence, 16).named("counter_high"),
+            Field::new(Kind::Unused, 1).named("sign"),
+            Field::new(Kind::Sequence, 3).named("counter_low"),
             Field::new(Kind::Random, 60),
         ],
     );
@@ -104,7 +109,7 @@ impl Ulid {
         IDS.generate()
     }
 
-    /// Returns a builder for a generator that fills a ULID's 80 low bits with a 20-bit counter and
+    /// Returns a builder for a generator that fills a ULID's 80 low bits with a 19-bit counter and
     /// 60 new random bits. Finish it with [`Builder::tailed`].
     ///
     /// # Example

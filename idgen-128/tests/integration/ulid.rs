@@ -9,7 +9,7 @@ use idgen_128::Ulid;
 use idgen_core::clock::{ScriptedClock, Ticks};
 use idgen_core::generator::{Generator, Monotonic};
 use idgen_core::random::{RandomSource, SystemRandom, collision_probability};
-use idgen_core::{Id, Stall, UnixTime};
+use idgen_core::{Id, Stall, UnixTime, Word};
 use idgen_testkit::VECTORS;
 use proptest::prelude::*;
 use serde_json::Value;
@@ -192,6 +192,18 @@ fn generated_ids_increase_by_steps_that_vary() {
         made.windows(2).map(|pair| pair[1].word().checked_sub(pair[0].word())).collect();
     assert!(!steps.contains(&None) && !steps.contains(&Some(0)), "an id does not grow");
     assert_eq!(steps.len(), made.len() - 1, "two steps are the same");
+}
+
+/// Java's `UUID.compareTo` compares the two halves as signed numbers.
+#[test]
+fn generated_ids_increase_as_two_signed_halves() {
+    let clock = ScriptedClock::at(millis(NOON));
+    let ids = Ulid::builder().clock(&clock).tailed().unwrap();
+
+    let mut made = ids.generate_batch(1_000).unwrap();
+    made.extend((0..1_000).map(|_| ids.generate().unwrap()));
+
+    assert!(made.is_sorted_by_key(|id| id.word().halves().map(u64::cast_signed)));
 }
 
 /// Many independent generators share a frozen clock, so only their random bits keep their ids

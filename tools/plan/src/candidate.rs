@@ -66,7 +66,9 @@ impl Candidate {
             _ if entry.needs_node() => Basis::NodeIds,
             // Treat the counter's bits as random, because the counter starts at a random value. The
             // top bit of that value is always 0, so subtract one bit.
-            "uuid-v7" | "ulid" => Basis::Random(layout.payload_bits() - 1),
+            "uuid-v7" => Basis::Random(layout.payload_bits() - 1),
+            // A ULID's counter also skips bit 63.
+            "ulid" => Basis::Random(layout.payload_bits() - 2),
             "uuid-v1" | "uuid-v6" => Basis::Random(GREGORIAN_RANDOM_BITS),
             _ if layout.payload_bits() == 0 => Basis::RandomNode(layout.node_bits()),
             _ => own.basis,

@@ -38,7 +38,7 @@ fn uuid_of_name<'py>(
 
 #[pyfunction]
 fn write_typeid(prefix: &str, uuid: u128) -> Result<String> {
-    Ok(idgen_binding::typeid(prefix, uuid)?)
+    Ok(idgen_binding::typeid(prefix, uuid)?.to_string())
 }
 
 #[pyfunction]

@@ -151,7 +151,7 @@ impl Scheme {
 
     /// Returns the id as 8 or 16 big-endian bytes.
     fn to_bytes(&self, id: &Id<'_>) -> Result<Vec<u8>> {
-        Ok(self.scheme.to_bytes(value::read(id, &self.scheme)?)?)
+        Ok(self.scheme.to_bytes(value::read(id, &self.scheme)?)?.to_vec())
     }
 
     /// Converts the result of `to_bytes` back to an id.

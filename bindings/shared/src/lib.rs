@@ -29,7 +29,7 @@
 //!   once and [share](Ids::share) it among identical copies.
 //! - Forward [`log`] events to the language's logging system.
 //! - Export [`metrics()`] and [`prometheus_metrics`].
-//! - Pass the tests in `bindings/vectors.json`.
+//! - Offer the calls in `bindings/calls.json`, and pass the tests in `bindings/vectors.json`.
 //!
 //! # What a package can rely on
 //!
@@ -52,10 +52,12 @@ mod metrics;
 mod options;
 mod origin;
 mod pending;
+mod prefixed;
 mod public;
 mod scheme;
 mod sequence;
 mod sharers;
+mod time;
 
 pub use advice::Language;
 pub use error::{Error, Kind, guard};
@@ -65,14 +67,17 @@ pub use idgen::after_restore;
 pub use idgen::environment::Environment;
 pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
+pub use idgen::typed::TypedText;
 pub use idgen_fork::without_signals;
 pub use ids::Ids;
 pub use metrics::{metrics, metrics_with_closed, prometheus_metrics};
 pub use options::Options;
 pub use pending::{Pending, SLICE};
+pub use prefixed::{parse_typeid, typeid};
 pub use public::PublicIds;
-pub use scheme::{Inspection, Scheme, form, parse_typeid, typeid, uuid_of_name};
+pub use scheme::{IdBytes, Inspection, Scheme, form, uuid_of_name};
 pub use sequence::Sequence;
+pub use time::{time_of_text, time_of_uuid};
 
 /// The version of the packages.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -1,12 +1,11 @@
 //! `Scheme`: parses, formats and inspects ids, without a generator.
 
-use std::ops::RangeInclusive;
+use std::ops::{Deref, RangeInclusive};
 
 use idgen::layout::Kind;
 use idgen::succession::Succession;
-use idgen::typed::{self, Prefix};
 use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
-use idgen::{Recipe, UnixTime};
+use idgen::{ParseIdError, Recipe, UnixTime};
 
 use crate::advice::Advice;
 use crate::{Error, Form, TextBuf};
@@ -33,6 +32,23 @@ pub struct Inspection {
     pub sequence: Option<u64>,
     /// The name and value of each field but the unused ones, from the highest bits to the lowest.
     pub fields: Vec<(String, u64)>,
+}
+
+/// An id's 8 or 16 bytes, the highest first, in a stack buffer that dereferences to a slice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IdBytes {
+    bytes: [u8; 16],
+    /// 8 for a 64-bit id, and otherwise 0.
+    start: u8,
+}
+
+impl Deref for IdBytes {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        &self.bytes[self.start.into()..]
+    }
 }
 
 impl Scheme {
@@ -93,22 +109,24 @@ impl Scheme {
     ///
     /// # Errors
     /// If the text is not an id of the scheme.
+    #[inline]
     pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
-        // After a layout change, each scheme owns a range of ids.
-        if let Some(id) = self.succession.as_ref().and_then(|both| both.parse_in_range(text, form))
-        {
-            return Ok(id);
-        }
+        self.read(text, form).map_err(|error| self.parse_error(text, error))
+    }
 
-        self.scheme.parse_as(text, form.unwrap_or(self.scheme.text)).map_err(|error| {
-            // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
-            if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
-                Error::invalid(format_args!("{error}, but the string looks like a UUID"))
-                    .advising(Advice::ParseUuid)
-            } else {
-                Error::invalid(error)
-            }
-        })
+    /// Returns whether a string is an id in the default encoding. It builds no error message.
+    #[must_use]
+    #[inline]
+    pub fn is_text_valid(&self, text: &str) -> bool {
+        self.read(text, None).is_ok()
+    }
+
+    /// Returns whether a number is an id of the scheme. It builds no error message.
+    #[must_use]
+    #[inline]
+    pub fn is_valid(&self, id: u128) -> bool {
+        let is_in_range = |both: &Succession| both.scheme_of(id).is_some();
+        self.scheme.layout.check(id).is_ok() || self.succession.as_ref().is_some_and(is_in_range)
     }
 
     /// Formats an id in this encoding, or in the default one.
@@ -119,24 +137,29 @@ impl Scheme {
         self.with_scheme_of(id, |scheme| scheme.format_as(id, form.unwrap_or(scheme.text)))
     }
 
+    /// Returns the time at which an id's tick began, in nanoseconds since 1970.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme or its predecessor, or the scheme keeps no time.
+    #[inline]
+    pub fn time(&self, id: u128) -> Result<i128, Error> {
+        let time = self.with_scheme_of(id, |scheme| {
+            // `idgen::Scheme::time` is not inlined, and would decode the other fields too.
+            scheme.timebase.map(|base| base.time_of(scheme.layout.unpack(id).tick))
+        })?;
+        self.refuse_older_id(id)?;
+
+        time.map(UnixTime::as_nanos)
+            .ok_or_else(|| Error::invalid(format_args!("an id of {} has no time", self.name())))
+    }
+
     /// Decodes an id into its fields.
     ///
     /// # Errors
     /// If the number is not an id of the scheme, or of the one that it has replaced.
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
         let scheme = self.with_scheme_of(id, |scheme| *scheme)?;
-
-        // An id outside both ranges may be from a scheme that came before the predecessor.
-        if let Some(succession) = self.succession
-            && succession.scheme_of(id).is_none()
-            && let Some(since) = succession.predecessor().since
-        {
-            return Err(Error::invalid(format_args!(
-                "{id} is not an id of {} from {since} onwards; to inspect an older id, use the earlier \
-                 configuration file",
-                self.scheme.name
-            )));
-        }
+        self.refuse_older_id(id)?;
 
         let layout = &scheme.layout;
         let parts = layout.unpack(id);
@@ -185,25 +208,33 @@ impl Scheme {
     ///
     /// # Errors
     /// If the number is not an id of the scheme.
-    pub fn to_bytes(&self, id: u128) -> Result<Vec<u8>, Error> {
-        self.with_scheme_of(id, |_| id.to_be_bytes()[usize::from(16 - self.bits() / 8)..].to_vec())
+    #[inline]
+    pub fn to_bytes(&self, id: u128) -> Result<IdBytes, Error> {
+        self.with_scheme_of(id, |_| IdBytes {
+            bytes: id.to_be_bytes(),
+            start: 16 - self.bits() / 8,
+        })
     }
 
     /// Reads the result of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
     /// If the bytes are not an id of the scheme.
+    #[inline]
     pub fn read_bytes(&self, bytes: &[u8]) -> Result<u128, Error> {
-        let name = self.name();
-        let width = usize::from(self.bits() / 8);
-        let found = bytes.len();
-        if found != width {
-            return Err(Error::invalid(format!(
-                "expected {width} bytes for an id of {name}, found {found}"
-            )));
-        }
+        let id = match self.bits() {
+            64 => bytes.try_into().map(u64::from_be_bytes).map(u128::from),
+            _ => bytes.try_into().map(u128::from_be_bytes),
+        };
+        let id = id.map_err(|_| {
+            Error::invalid(format_args!(
+                "expected {} bytes for an id of {}, found {}",
+                self.bits() / 8,
+                self.name(),
+                bytes.len()
+            ))
+        })?;
 
-        let id = bytes.iter().fold(0, |id, &byte| id << 8 | u128::from(byte));
         self.with_scheme_of(id, |_| id)
     }
 
@@ -249,6 +280,45 @@ impl Scheme {
         scheme.layout.check(id).map_err(Error::invalid)?;
         Ok(call(scheme))
     }
+
+    #[inline]
+    fn read(&self, text: &str, form: Option<Form>) -> Result<u128, ParseIdError> {
+        // After a layout change, each scheme owns a range of ids.
+        if let Some(id) = self.succession.as_ref().and_then(|both| both.parse_in_range(text, form))
+        {
+            return Ok(id);
+        }
+
+        self.scheme.parse_as(text, form.unwrap_or(self.scheme.text))
+    }
+
+    #[cold]
+    fn parse_error(&self, text: &str, error: ParseIdError) -> Error {
+        // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
+        if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
+            Error::invalid(format_args!("{error}, but the string looks like a UUID"))
+                .advising(Advice::ParseUuid)
+        } else {
+            Error::invalid(error)
+        }
+    }
+
+    /// Refuses an id outside both ranges, which may be from a scheme that came before the
+    /// predecessor.
+    #[inline]
+    fn refuse_older_id(&self, id: u128) -> Result<(), Error> {
+        if let Some(succession) = &self.succession
+            && let Some(since) = succession.predecessor().since
+            && succession.scheme_of(id).is_none()
+        {
+            return Err(Error::invalid(format_args!(
+                "{id} is not an id of {} from {since} onwards; to inspect an older id, use the earlier \
+                 configuration file",
+                self.scheme.name
+            )));
+        }
+        Ok(())
+    }
 }
 
 /// The text form with this name: `decimal`, `hex`, `base32`, `base58`, `base62` or `uuid`.
@@ -273,27 +343,5 @@ pub fn uuid_of_name(version: u32, namespace: &str, name: &[u8]) -> Result<u128, 
         _ => Err(Error::invalid(format_args!(
             "UUID version {version} is not name-based; use version 3, 5 or 8"
         ))),
-    }
-}
-
-/// The TypeID of a UUID, such as `order_01h455vb4pex5vsknk084sn02q`.
-///
-/// # Errors
-/// If the specification does not allow the prefix.
-pub fn typeid(prefix: &str, uuid: u128) -> Result<String, Error> {
-    Ok(typed::encode(Prefix::try_new(prefix).map_err(Error::invalid)?, uuid).to_string())
-}
-
-/// The prefix and the UUID of a TypeID.
-///
-/// # Errors
-/// Returns an error if the string is not a TypeID, or does not have the expected prefix.
-pub fn parse_typeid<'a>(text: &'a str, expected: Option<&str>) -> Result<(&'a str, u128), Error> {
-    let (prefix, uuid) = typed::decode(text).map_err(Error::invalid)?;
-    match expected.filter(|&expected| expected != prefix.as_str()) {
-        Some(other) => {
-            Err(Error::invalid(format_args!("{text} does not have the prefix {other:?}")))
-        }
-        None => Ok((prefix.as_str(), uuid)),
     }
 }

@@ -51,7 +51,10 @@ pub fn uuid_of_name(version: u32, namespace: String, name: &[u8]) -> napi::Resul
 
 #[napi]
 pub fn typeid(prefix: String, uuid: String) -> napi::Result<String, Code> {
-    throwing(|| idgen_binding::typeid(&prefix, Form::Uuid.decode(&uuid).map_err(Error::invalid)?))
+    throwing(|| {
+        let uuid = Form::Uuid.decode(&uuid).map_err(Error::invalid)?;
+        Ok(idgen_binding::typeid(&prefix, uuid)?.to_string())
+    })
 }
 
 #[napi]
@@ -97,7 +100,7 @@ impl NativeScheme {
 
     #[napi]
     pub fn to_bytes(&self, id: BigInt) -> napi::Result<Vec<u8>, Code> {
-        throwing(|| self.now()?.to_bytes(unsigned("the id", &id)?))
+        throwing(|| Ok(self.now()?.to_bytes(unsigned("the id", &id)?)?.to_vec()))
     }
 
     #[napi]

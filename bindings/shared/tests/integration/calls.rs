@@ -3,7 +3,9 @@
 use std::sync::mpsc;
 use std::time::Duration;
 
+use idgen::{Recipe, Word};
 use idgen_binding::{Error, Ids, Kind, Options, Pending, Scheme, guard};
+use serde_json::Value;
 
 #[test]
 fn a_panic_becomes_an_error_however_the_call_is_driven() {
@@ -43,6 +45,8 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
         scheme.inspect(1 << 22).unwrap_err().to_string().contains("the earlier configuration file")
     );
 
+    assert_eq!(scheme.time(1 << 22).unwrap_err(), scheme.inspect(1 << 22).unwrap_err());
+
     // 2026-01-01 and 2028-01-01.
     let (before, after) = (1_767_225_600_000_000_000, 1_830_297_600_000_000_000);
     let ids = scheme.between(before, after + 1).unwrap().unwrap();
@@ -50,6 +54,40 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
         let found = scheme.inspect(id).unwrap();
         assert_eq!((found.scheme.as_str(), found.time), (name, Some(time)));
         assert_eq!(scheme.parse(&found.text, None), Ok(id));
+        assert_eq!(scheme.time(id), Ok(time));
+    }
+}
+
+/// Java's `UUID.compareTo` compares the two halves as signed numbers.
+#[test]
+fn wide_ids_that_sort_by_time_also_sort_as_two_signed_halves() {
+    let is_ordered = |recipe: &Recipe| {
+        recipe.scheme.layout.width() == 128 && recipe.scheme.layout.is_time_ordered()
+    };
+    let recipes: Vec<_> = Recipe::built_in().filter(is_ordered).collect();
+    assert!(recipes.len() >= 5);
+
+    let folder = tempfile::tempdir().unwrap();
+    for recipe in recipes {
+        let name = recipe.scheme.name.as_str();
+        let store = recipe.needs_node().then(|| folder.path().display().to_string());
+        let ids = Ids::open(Options { store, ..Options::of(name) }).block().unwrap();
+
+        let mut made = ids.generate_batch(70_000).block().unwrap();
+        made.extend((0..1_000).map(|_| ids.generate().block().unwrap()));
+        assert!(made.is_sorted_by_key(|id| id.halves().map(u64::cast_signed)), "{name}");
+    }
+}
+
+#[test]
+fn the_list_of_calls_has_a_name_or_a_reason_for_each_language() {
+    let list: Value = serde_json::from_str(include_str!("../../../calls.json")).unwrap();
+    for (name, call) in list["calls"].as_object().unwrap() {
+        assert!(call["does"].is_string(), "{name}");
+        for language in ["python", "node", "go", "java", "c"] {
+            let has_name = call[language][0].is_string();
+            assert!(has_name || call[language]["missing"].is_string(), "{name} in {language}");
+        }
     }
 }
 

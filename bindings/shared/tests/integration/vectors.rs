@@ -1,6 +1,8 @@
 //! Checks `vectors.json` against Rust. Each package checks the same file.
 
-use idgen_binding::{Ids, Kind, Scheme, form, uuid_of_name};
+use idgen_binding::{
+    Form, Ids, Kind, PublicIds, Scheme, form, parse_typeid, time_of_text, typeid, uuid_of_name,
+};
 use serde_json::Value;
 
 fn cases(section: &str) -> Vec<Value> {
@@ -91,5 +93,65 @@ fn reference_invalid_texts() {
     for case in cases("invalid") {
         let error = scheme(&case).parse(text(&case["text"]), None).unwrap_err();
         assert_eq!(error.kind, Kind::Invalid);
+        assert!(!scheme(&case).is_text_valid(text(&case["text"])));
+    }
+}
+
+#[test]
+fn reference_times_and_validity() {
+    for case in cases("inspect") {
+        let id = number(&case["number"]).unwrap();
+        let scheme = scheme(&case);
+        assert!(scheme.is_valid(id) && scheme.is_text_valid(text(&case["text"])));
+        assert_eq!(scheme.time(id).ok(), nanos(&case["unix_ms"]));
+
+        let shown_time = if scheme.bits() == 128 { nanos(&case["unix_ms"]) } else { None };
+        assert_eq!(time_of_text(text(&case["text"])).ok(), shown_time);
+    }
+}
+
+#[test]
+fn reference_bytes() {
+    for case in cases("bytes") {
+        let id = number(&case["number"]).unwrap();
+        let bytes = scheme(&case).to_bytes(id).unwrap();
+
+        let hex: Vec<_> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        assert_eq!(hex.concat(), text(&case["hex"]));
+        assert_eq!(scheme(&case).read_bytes(&bytes), Ok(id));
+        assert!(scheme(&case).read_bytes(&bytes[1..]).is_err());
+    }
+}
+
+#[test]
+fn reference_prefixed_ids() {
+    for case in cases("prefixed") {
+        let id = number(&case["number"]).unwrap();
+        let prefix = text(&case["prefix"]);
+        assert_eq!(&*scheme(&case).format_prefixed(prefix, id).unwrap(), text(&case["text"]));
+        assert_eq!(scheme(&case).parse_prefixed(text(&case["text"]), Some(prefix)), Ok(id));
+    }
+    for case in cases("invalid_prefixed") {
+        let parsed = scheme(&case).parse_prefixed(text(&case["text"]), case["prefix"].as_str());
+        assert_eq!(parsed.unwrap_err().kind, Kind::Invalid);
+    }
+}
+
+#[test]
+fn reference_typeids() {
+    for case in cases("typeids") {
+        let uuid = Form::Uuid.decode(text(&case["uuid"])).unwrap();
+        let prefix = text(&case["prefix"]);
+        assert_eq!(&*typeid(prefix, uuid).unwrap(), text(&case["text"]));
+        assert_eq!(parse_typeid(text(&case["text"]), None), Ok((prefix, uuid)));
+    }
+}
+
+#[test]
+fn reference_invalid_public_ids() {
+    for case in cases("invalid_public") {
+        let keys = case["keys"].as_str();
+        let ids = PublicIds::open(text(&case["prefix"]), text(&case["scheme"]), keys).unwrap();
+        assert_eq!(ids.decode(text(&case["text"])).unwrap_err().kind, Kind::Invalid);
     }
 }

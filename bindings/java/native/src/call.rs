@@ -55,8 +55,25 @@ fn own_class<'local>(env: &mut Env<'local>) -> jni::errors::Result<JClass<'local
     env.find_class(jni_str!("idgen/Native"))
 }
 
+/// Converts a string to UTF-8. The `jni` crate would replace an unpaired surrogate, so two names
+/// could lead to one sequence or one folder.
 pub(crate) fn text(env: &Env<'_>, text: &JString<'_>) -> Result<String, Failure> {
-    Ok(text.try_to_string(env)?)
+    if text.is_null() {
+        return Err(jni::errors::Error::NullPtr("a string").into());
+    }
+
+    let env = env.get_raw();
+    // SAFETY: the environment and the string are valid, and the buffer has the string's length.
+    let units = unsafe {
+        let length = ((**env).v1_2.GetStringLength)(env, text.as_raw());
+        let mut units = vec![0; length.try_into().unwrap_or(0)];
+        ((**env).v1_2.GetStringRegion)(env, text.as_raw(), 0, length, units.as_mut_ptr());
+        units
+    };
+
+    String::from_utf16(&units).map_err(|_| {
+        Error::invalid("a string has an unpaired surrogate, so it cannot be encoded as UTF-8").into()
+    })
 }
 
 pub(crate) fn optional_text(

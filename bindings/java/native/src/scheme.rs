@@ -159,7 +159,8 @@ pub fn decode<'local>(
     shown: JString<'local>,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let id = ids.public()?.decode(&text(env, &shown)?)?;
+        // An unpaired surrogate gets the same error as any other invalid public id.
+        let id = ids.public()?.decode(&text(env, &shown).unwrap_or_default())?;
         longs(env, &halves(id))
     })
 }

@@ -1,6 +1,5 @@
 package idgen;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -113,10 +112,7 @@ public final class Scheme {
 
     /** Hashes a key's UTF-8 bytes to a shard. The result is the same in every language. */
     public long shardOfKey(String key) {
-        if (!StandardCharsets.UTF_8.newEncoder().canEncode(key)) {
-            throw new IllegalArgumentException("the key has an unpaired surrogate, so it cannot be encoded as UTF-8");
-        }
-        return shardOfKey(key.getBytes(StandardCharsets.UTF_8));
+        return shardOfKey(Utf8.encode(key, "key"));
     }
 
     /** Hashes a key to a shard. The result is the same in every language. */

@@ -1,6 +1,5 @@
 package idgen;
 
-import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.UUID;
 
@@ -24,11 +23,12 @@ public final class Uuids {
      *
      * @param version 3 for MD5, 5 for SHA-1, or 8 for SHA-256
      * @param namespace {@code dns}, {@code url}, {@code oid}, {@code x500}, or the text of a UUID
-     * @param name the name, which is hashed as UTF-8
+     * @param name the name, which is hashed as UTF-8; an unpaired surrogate causes an
+     *     {@link IllegalArgumentException}
      */
     public static UUID ofName(int version, String namespace, String name) {
         Objects.requireNonNull(namespace, "namespace");
-        long[] halves = Native.uuidOfName(version, namespace, name.getBytes(StandardCharsets.UTF_8));
+        long[] halves = Native.uuidOfName(version, namespace, Utf8.encode(name, "name"));
         return new UUID(halves[0], halves[1]);
     }
 

@@ -141,6 +141,24 @@ class IdsTest {
     }
 
     @Test
+    void halfACharacterIsNeverReplaced() {
+        Sequence.Builder sequence = Sequence.builder("tea\ud83c").store(folder.toString()).createAt(1);
+        List<Executable> calls = List.of(
+            () -> Uuids.ofName(5, "dns", "tea\ud83c"),
+            () -> Uuids.ofName(5, "dns", "\udf75\ud83c"),
+            () -> Scheme.of("sharded").shardOfKey("\udf75"),
+            () -> Ids.builder("snowflake").store(folder + "/tea\ud83d").open(),
+            sequence::open);
+        for (Executable call : calls) {
+            String message = assertThrows(IllegalArgumentException.class, call).getMessage();
+            assertTrue(message.contains("unpaired surrogate"), message);
+        }
+
+        // This is the result of Python's uuid.uuid5.
+        assertEquals("79781579-1dfa-5f71-87ee-42b394289c2e", Uuids.ofName(5, "dns", "tea\ud83c\udf75").toString());
+    }
+
+    @Test
     void aBusyHandleContinuesWithTheSameIdsAsTexts() {
         Ids texts = Ids.forTest("ulid", 1);
         Ids uuids = Ids.forTest("ulid", 1);

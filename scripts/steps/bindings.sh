@@ -137,7 +137,7 @@ compile_c() {
 }
 
 step_c() {
-    local shared static
+    local schemes shared static
     need_debian cppcheck cppcheck
     need_debian python3 python3
     need_debian uuid-dev /usr/include/uuid/uuid.h
@@ -153,11 +153,15 @@ step_c() {
     grep -oP '^\w.*?\b\Kidgen_\w+(?=\()' bindings/c/include/idgen.h | sort >"$scratch/declared"
     nm -jD --defined-only "$LD_LIBRARY_PATH/libidgen.so" | grep -v '^__st\(art\|op\)_' | sort | run diff "$scratch/declared" -
     nm -jg --defined-only "$LD_LIBRARY_PATH/libidgen.a" | grep '^\w*\w$' | sort | run diff "$scratch/declared" -
+    run python3 bindings/c/tests/calls.py
 
     compile_c "$scratch/first.c" "${static[@]}"
     LD_LIBRARY_PATH='' run "$scratch/first"
     compile_c bindings/c/tests/vectors.c "${shared[@]}"
     run "$scratch/vectors"
+    compile_c bindings/c/tests/times.c "${shared[@]}"
+    mapfile -t schemes < <(grep -oP '^repeatable\("\K[^"]+' "$scratch/vectors.inc")
+    run timeout --foreground 300 "$scratch/times" "${schemes[@]}"
     compile_c bindings/c/tests/handles.c "${shared[@]}"
     run timeout --foreground 300 "$scratch/handles" "$IDGEN_STATE"
     compile_c bindings/c/tests/metrics.c "${shared[@]}"

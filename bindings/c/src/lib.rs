@@ -9,6 +9,7 @@ mod boundary;
 mod ids;
 mod log;
 mod metrics;
+mod prefixed;
 mod public;
 mod scheme;
 mod sequence;
@@ -42,4 +43,9 @@ extern "C" fn idgen_error_kind(error: Option<&boundary::Failure>) -> c_int {
 #[unsafe(no_mangle)]
 extern "C" fn idgen_close_all() {
     idgen_binding::close_all();
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_after_restore() {
+    idgen_binding::after_restore();
 }

@@ -1,14 +1,15 @@
 //! The functions of `idgen_scheme`.
 
 use std::ffi::c_uint;
+use std::ptr;
 
 use idgen_binding::{Error, Form, Ids, Scheme};
 
 use crate::boundary::{
-    Array, Chars, Failure, Id, IdText, Out, Status, Text, answer, free, handle, required,
+    Array, Chars, Failure, Id, IdText, Out, Status, Text, answer, free, handle, required, status,
 };
 
-const NANOS: i128 = 1_000_000_000;
+const NANOS: i64 = 1_000_000_000;
 
 /// `IDGEN_NAME_SIZE` bytes.
 type Name = Chars<24>;
@@ -21,14 +22,21 @@ struct Time {
 }
 
 impl Time {
+    #[inline]
     fn of(nanos: i128) -> Option<Self> {
-        let seconds = nanos.div_euclid(NANOS).try_into().ok()?;
-        Some(Self { seconds, nanoseconds: nanos.rem_euclid(NANOS).try_into().ok()? })
+        // A 128-bit division takes longer than decoding an id, and is needed only after the year 2261.
+        let (seconds, rest) = match i64::try_from(nanos) {
+            Ok(nanos) => (nanos.div_euclid(NANOS), nanos.rem_euclid(NANOS).into()),
+            Err(_) => {
+                (nanos.div_euclid(NANOS.into()).try_into().ok()?, nanos.rem_euclid(NANOS.into()))
+            }
+        };
+        Some(Self { seconds, nanoseconds: rest.try_into().ok()? })
     }
 
     fn nanos(&self) -> Result<i128, Error> {
-        match i128::from(self.nanoseconds) {
-            part @ ..NANOS => Ok(i128::from(self.seconds) * NANOS + part),
+        match i64::from(self.nanoseconds) {
+            part @ ..NANOS => Ok(i128::from(self.seconds) * i128::from(NANOS) + i128::from(part)),
             part => Err(Error::invalid(format_args!(
                 "nanoseconds is {part}, but must be less than one second"
             ))),
@@ -117,6 +125,69 @@ extern "C" fn idgen_format(
     answer(text, error, || {
         Ok(required(scheme, "scheme")?.format(id.into(), form_of(&form)?)?.into())
     })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_to_bytes(
+    scheme: Option<&Scheme>,
+    id: Id,
+    bytes: Array<u8>,
+    size: usize,
+    error: Out<'_, Failure>,
+) -> Status {
+    status(error, || {
+        let scheme = required(scheme, "scheme")?;
+        let made = scheme.to_bytes(id.into())?;
+        if size != made.len() {
+            return Err(Error::invalid(format_args!(
+                "size is {size}, but an id of {} has {} bytes",
+                scheme.name(),
+                made.len()
+            )));
+        }
+
+        // SAFETY: the header asks for room for `size` bytes.
+        unsafe { ptr::copy_nonoverlapping(made.as_ptr(), bytes.start(size, "bytes")?, size) };
+        Ok(())
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_from_bytes(
+    scheme: Option<&Scheme>,
+    bytes: Array<u8>,
+    size: usize,
+    id: Out<'_, Id>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || {
+        // SAFETY: the header asks for `size` bytes.
+        let bytes = unsafe { std::slice::from_raw_parts(bytes.start(size, "bytes")?, size) };
+        required(scheme, "scheme")?.read_bytes(bytes).map(Id::from)
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_time_of(
+    scheme: Option<&Scheme>,
+    id: Id,
+    time: Out<'_, Time>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(time, error, || {
+        let nanos = required(scheme, "scheme")?.time(id.into())?;
+        Time::of(nanos).ok_or_else(|| Error::invalid("the id's time is too large for idgen_time"))
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_at(
+    scheme: Option<&Scheme>,
+    time: Time,
+    id: Out<'_, Id>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || required(scheme, "scheme")?.at(time.nanos()?).map(Id::from))
 }
 
 #[unsafe(no_mangle)]

@@ -208,6 +208,17 @@ static void exit_gives_back_node_and_numbers(void) {
     idgen_sequence_free(numbers);
 }
 
+static void after_a_restore_a_sequence_skips_its_buffer(void) {
+    idgen_sequence *numbers;
+    idgen_run before, after;
+    OK(idgen_sequence_open("restored", options.store, &one, &numbers, &error));
+    OK(idgen_sequence_take(numbers, 1, &before, &error));
+    idgen_after_restore();
+    OK(idgen_sequence_take(numbers, 1, &after, &error));
+    CHECK(after.first > before.first + 1);
+    idgen_sequence_free(numbers);
+}
+
 static void count_event(idgen_level level, const char *message, void *count) {
     if (level == IDGEN_INFO && strstr(message, "took a node id")) atomic_fetch_add((atomic_int *)count, 1);
 }
@@ -323,6 +334,7 @@ int main(int count, char **arguments) {
     RUN(a_stack_of_64_kib_is_enough);
     RUN(a_handle_can_be_closed_while_it_is_used);
     RUN(exit_gives_back_node_and_numbers);
+    RUN(after_a_restore_a_sequence_skips_its_buffer);
     RUN(events_reach_the_log_function);
     RUN(a_thousand_handles_and_a_million_calls_leave_resources_flat);
     return 0;

@@ -52,6 +52,14 @@ static void inspect(const char *name, const char *text, const char *number, cons
     end += part(end, it.has_node, it.node);
     end += part(end, it.has_sequence, it.sequence);
     for (size_t i = 0; i < it.field_count; i++) end += sprintf(end, " %s=%" PRIu64, it.fields[i].name, it.fields[i].value);
+
+    idgen_time time;
+    if (it.has_time) {
+        OK(idgen_time_of(scheme, id, &time, &error));
+        CHECK(time.seconds == it.time.seconds && time.nanoseconds == it.time.nanoseconds);
+    } else {
+        FAILS(IDGEN_INVALID, "has no time", idgen_time_of(scheme, id, &time, &error));
+    }
     CHECK(is(id, number) && strcmp(it.scheme, name) == 0 && strcmp(found + 1, expected) == 0);
     idgen_scheme_free(scheme);
 }
@@ -109,6 +117,67 @@ static void public(const char *keys, const char *prefix, const char *scheme, con
     CHECK(strcmp(again, text) == 0);
     FAILS(IDGEN_INVALID, "not a valid public id", idgen_public_decode(ids, text + 1, &id, &error));
     idgen_public_free(ids);
+}
+
+static void invalid_public(const char *keys, const char *prefix, const char *scheme, const char *text) {
+    idgen_public *ids;
+    idgen_id id;
+    OK(idgen_public_open(prefix, scheme, keys, &ids, &error));
+    FAILS(IDGEN_INVALID, "not a valid public id", idgen_public_decode(ids, text, &id, &error));
+    idgen_public_free(ids);
+}
+
+static void bytes(const char *name, const char *number, const char *expected) {
+    idgen_scheme *scheme = find(name);
+    const size_t size = idgen_scheme_bits(scheme) / 8;
+    unsigned char made[17] = {0};
+    made[size] = 42;
+    OK(idgen_to_bytes(scheme, id_of(number), made, size, &error));
+    CHECK(made[size] == 42);
+
+    char hex[33];
+    for (size_t i = 0; i < size; i++) sprintf(hex + 2 * i, "%02x", made[i]);
+    CHECK(strcmp(hex, expected) == 0);
+
+    idgen_id id;
+    OK(idgen_from_bytes(scheme, made, size, &id, &error));
+    CHECK(is(id, number));
+
+    FAILS(IDGEN_INVALID, "size is 7", idgen_to_bytes(scheme, id, made, 7, &error));
+    FAILS(IDGEN_INVALID, "bytes is NULL", idgen_to_bytes(scheme, id, NULL, size, &error));
+    FAILS(IDGEN_INVALID, "found 17", idgen_from_bytes(scheme, made, sizeof made, &id, &error));
+    idgen_scheme_free(scheme);
+}
+
+static void prefixed(const char *name, const char *prefix, const char *number, const char *expected) {
+    idgen_scheme *scheme = find(name);
+    idgen_id id;
+    char text[IDGEN_PREFIXED_TEXT_SIZE];
+    OK(idgen_format_prefixed(scheme, prefix, id_of(number), text, &error));
+    OK(idgen_parse_prefixed(scheme, expected, prefix, &id, &error));
+    CHECK(strcmp(text, expected) == 0 && is(id, number));
+    idgen_scheme_free(scheme);
+}
+
+static void invalid_prefixed(const char *name, const char *prefix, const char *text) {
+    idgen_scheme *scheme = find(name);
+    idgen_id id;
+    FAILS(IDGEN_INVALID, "", idgen_parse_prefixed(scheme, text, prefix, &id, &error));
+    idgen_scheme_free(scheme);
+}
+
+static void typeids(const char *prefix, const char *uuid, const char *expected) {
+    idgen_scheme *any = find("ulid");
+    idgen_id id, parsed;
+    char text[IDGEN_PREFIXED_TEXT_SIZE], found[IDGEN_PREFIX_SIZE];
+    OK(idgen_parse(any, uuid, "uuid", &id, &error));
+    OK(idgen_format_typeid(prefix, id, text, &error));
+    CHECK(strcmp(text, expected) == 0);
+
+    OK(idgen_parse_typeid(expected, found, &parsed, &error));
+    CHECK(strcmp(found, prefix) == 0 && parsed.high == id.high && parsed.low == id.low);
+    FAILS(IDGEN_INVALID, "", idgen_parse_typeid(uuid, found, &parsed, &error));
+    idgen_scheme_free(any);
 }
 
 int main(void) {

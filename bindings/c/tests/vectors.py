@@ -18,6 +18,7 @@ for case in vectors["inspect"]:
     parts = " ".join("-" if case[key] is None else str(case[key]) for key in ("unix_ms", "node", "sequence"))
     fields = "".join(f" {name}={value}" for name, value in case["fields"])
     call("inspect", case["scheme"], case["text"], case["number"], parts + fields)
-for section in ("forms", "between", "names", "public", "invalid"):
+conversions = ("forms", "between", "names", "public", "bytes", "prefixed", "typeids")
+for section in (*conversions, "invalid", "invalid_public", "invalid_prefixed"):
     for case in vectors[section]:
         call(section, *case.values())

@@ -72,7 +72,8 @@ pub(crate) fn text(env: &Env<'_>, text: &JString<'_>) -> Result<String, Failure>
     };
 
     String::from_utf16(&units).map_err(|_| {
-        Error::invalid("a string has an unpaired surrogate, so it cannot be encoded as UTF-8").into()
+        Error::invalid("a string has an unpaired surrogate, so it cannot be encoded as UTF-8")
+            .into()
     })
 }
 

@@ -9,17 +9,20 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen_binding::{Ids, TextBuf};
+use idgen_binding::Ids;
 use jni::objects::{JClass, JLongArray};
 use jni::sys::{jint, jlong};
 use jni::{EnvUnowned, jni_mangle};
 
 use crate::call::{halves, longs, run, whole};
 use crate::handle::Address;
-use crate::scheme::form_at;
+use crate::scheme::{form_at, unix_nanos};
 
 /// A Java array for an id's text, which has at most 39 bytes.
 type Text = [u8; 40];
+
+/// A Java array for a prefixed id, which has at most 90 bytes.
+type PrefixedText = [u8; 90];
 
 /// Returns the addresses of the functions below, in their order.
 #[jni_mangle("idgen.Native")]
@@ -30,6 +33,12 @@ pub fn direct_functions<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> J
         next_text as *const (),
         parse as *const (),
         format as *const (),
+        parse_prefixed as *const (),
+        format_prefixed as *const (),
+        is_valid as *const (),
+        time_of as *const (),
+        time_of_uuid as *const (),
+        at as *const (),
     ];
     run(env, |env| longs(env, &functions.map(|function| function as jlong)))
 }
@@ -44,7 +53,7 @@ extern "C" fn next_halves(ids: Address, out: &mut [jlong; 2]) -> bool {
 }
 
 extern "C" fn next_text(ids: Address, out: &mut Text) -> jint {
-    next(ids, |ids, id| write_text(&ids.text(id), out))
+    next(ids, |ids, id| write_text(ids.text(id).as_bytes(), out))
 }
 
 /// # Safety
@@ -58,8 +67,7 @@ unsafe extern "C" fn parse(
 ) -> bool {
     attempt(|| {
         // SAFETY: the caller guarantees the length.
-        let bytes = unsafe { std::slice::from_raw_parts(text, length.try_into().ok()?) };
-        let text = str::from_utf8(bytes).ok()?;
+        let text = unsafe { borrow_text(text, length) }?;
         let id = of.if_scheme_is_ready(|scheme| scheme.parse(text, form_at(form)).ok())?;
         Some(write_halves(id, out))
     })
@@ -69,9 +77,83 @@ extern "C" fn format(of: Address, high: jlong, low: jlong, form: jint, out: &mut
     let id = whole(high, low);
     attempt(|| {
         of.if_scheme_is_ready(|scheme| {
-            Some(write_text(&scheme.format(id, form_at(form)).ok()?, out))
+            Some(write_text(scheme.format(id, form_at(form)).ok()?.as_bytes(), out))
         })
     })
+}
+
+/// A negative `prefix_length` accepts any prefix.
+///
+/// # Safety
+/// `text` and `prefix` must point to that many bytes.
+unsafe extern "C" fn parse_prefixed(
+    of: Address,
+    text: *const u8,
+    length: jint,
+    prefix: *const u8,
+    prefix_length: jint,
+    out: &mut [jlong; 2],
+) -> bool {
+    attempt(|| {
+        // SAFETY: the caller guarantees the length.
+        let text = unsafe { borrow_text(text, length) }?;
+        let prefix = match prefix_length {
+            ..0 => None,
+            // SAFETY: the caller guarantees the length.
+            _ => Some(unsafe { borrow_text(prefix, prefix_length) }?),
+        };
+
+        let id = of.if_scheme_is_ready(|scheme| scheme.parse_prefixed(text, prefix).ok())?;
+        Some(write_halves(id, out))
+    })
+}
+
+/// # Safety
+/// `prefix` must point to `length` bytes.
+unsafe extern "C" fn format_prefixed(
+    of: Address,
+    prefix: *const u8,
+    length: jint,
+    high: jlong,
+    low: jlong,
+    out: &mut PrefixedText,
+) -> jint {
+    attempt(|| {
+        // SAFETY: the caller guarantees the length.
+        let prefix = unsafe { borrow_text(prefix, length) }?;
+        of.if_scheme_is_ready(|scheme| {
+            Some(write_text(scheme.format_prefixed(prefix, whole(high, low)).ok()?.as_bytes(), out))
+        })
+    })
+}
+
+extern "C" fn is_valid(of: Address, high: jlong, low: jlong) -> bool {
+    attempt(|| of.if_scheme_is_ready(|scheme| Some(scheme.to_bytes(whole(high, low)).is_ok())))
+}
+
+/// Returns nanoseconds since 1970. They fit from the year 1678 to 2261.
+extern "C" fn time_of(of: Address, high: jlong, low: jlong) -> jlong {
+    attempt(|| of.if_scheme_is_ready(|scheme| scheme.time(whole(high, low)).ok()?.try_into().ok()))
+}
+
+/// Returns nanoseconds since 1970, like [`time_of`].
+extern "C" fn time_of_uuid(high: jlong, low: jlong) -> jlong {
+    attempt(|| idgen_binding::time_of_uuid(whole(high, low)).ok()?.try_into().ok())
+}
+
+extern "C" fn at(of: Address, seconds: jlong, nanos: jint, out: &mut [jlong; 2]) -> bool {
+    attempt(|| {
+        let id = of.if_scheme_is_ready(|scheme| scheme.at(unix_nanos(seconds, nanos)).ok())?;
+        Some(write_halves(id, out))
+    })
+}
+
+/// # Safety
+/// `bytes` must point to `length` bytes, which stay unchanged while the result is in use.
+#[inline(always)]
+unsafe fn borrow_text<'a>(bytes: *const u8, length: jint) -> Option<&'a str> {
+    // SAFETY: the caller guarantees the length.
+    str::from_utf8(unsafe { std::slice::from_raw_parts(bytes, length.try_into().ok()?) }).ok()
 }
 
 /// Generates an id and converts it, if the handle is busy and has one available.
@@ -93,8 +175,7 @@ fn write_halves(id: u128, out: &mut [jlong; 2]) -> bool {
 
 /// Writes the text, and returns its length.
 #[inline(always)]
-fn write_text(text: &TextBuf, out: &mut Text) -> jint {
-    let bytes = text.as_bytes();
+fn write_text<const SIZE: usize>(bytes: &[u8], out: &mut [u8; SIZE]) -> jint {
     out[..bytes.len()].copy_from_slice(bytes);
     bytes.len().try_into().unwrap_or_default()
 }

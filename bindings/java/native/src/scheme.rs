@@ -1,12 +1,14 @@
 //! The methods behind the classes `Scheme`, `PublicIds` and `Uuids`.
 
-use idgen_binding::{Form, PublicIds, Scheme};
+use idgen_binding::{Error, Form, PublicIds, Scheme};
 use jni::objects::{JByteArray, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
-use jni::{EnvUnowned, jni_mangle};
+use jni::{Env, EnvUnowned, jni_mangle};
 
-use crate::call::{Strings, halves, longs, optional_text, run, strings, text, whole};
+use crate::call::{Failure, Strings, halves, longs, optional_text, run, strings, text, whole};
 use crate::handle::{Address, Handle};
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 /// The constants of the enum `Form`, in its order.
 const FORMS: [Form; 6] =
@@ -61,6 +63,77 @@ pub fn format<'local>(
     })
 }
 
+#[jni_mangle("idgen.Native")]
+pub fn format_prefixed<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    prefix: JString<'local>,
+    high: jlong,
+    low: jlong,
+) -> JString<'local> {
+    run(env, |env| {
+        let text = of.scheme()?.format_prefixed(&text(env, &prefix)?, whole(high, low))?;
+        Ok(env.new_string(&*text)?)
+    })
+}
+
+/// If `prefix` is null, any prefix is accepted.
+#[jni_mangle("idgen.Native")]
+pub fn parse_prefixed<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    id: JString<'local>,
+    prefix: JString<'local>,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let prefix = optional_text(env, &prefix)?;
+        let id = of.scheme()?.parse_prefixed(&text(env, &id)?, prefix.as_deref())?;
+        longs(env, &halves(id))
+    })
+}
+
+/// Throws if the number is not an id of the scheme. Java then converts it to or from bytes itself.
+#[jni_mangle("idgen.Native")]
+pub fn check(env: EnvUnowned<'_>, _: JClass<'_>, of: Address, high: jlong, low: jlong) {
+    run(env, |_| Ok(of.scheme()?.to_bytes(whole(high, low)).map(drop)?));
+}
+
+/// Returns the seconds and the nanoseconds of an id's time.
+#[jni_mangle("idgen.Native")]
+pub fn time_of<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    high: jlong,
+    low: jlong,
+) -> JLongArray<'local> {
+    run(env, |env| instant(env, of.scheme()?.time(whole(high, low))?))
+}
+
+/// Returns the seconds and the nanoseconds of a UUID's time.
+#[jni_mangle("idgen.Native")]
+pub fn time_of_uuid<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    high: jlong,
+    low: jlong,
+) -> JLongArray<'local> {
+    run(env, |env| instant(env, idgen_binding::time_of_uuid(whole(high, low))?))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn at<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    seconds: jlong,
+    nanos: jint,
+) -> JLongArray<'local> {
+    run(env, |env| longs(env, &halves(of.scheme()?.at(unix_nanos(seconds, nanos))?)))
+}
+
 /// Returns the scheme, the text, the time in nanoseconds, the node id and the sequence, and then
 /// the name and the value of each field.
 #[jni_mangle("idgen.Native")]
@@ -95,10 +168,10 @@ pub fn between<'local>(
     to_seconds: jlong,
     to_nanos: jint,
 ) -> JLongArray<'local> {
-    let time = |seconds, nanos| i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
     run(env, |env| {
-        let range =
-            of.scheme()?.between(time(from_seconds, from_nanos), time(to_seconds, to_nanos))?;
+        let range = of
+            .scheme()?
+            .between(unix_nanos(from_seconds, from_nanos), unix_nanos(to_seconds, to_nanos))?;
         let ends = range.iter().flat_map(|range| [*range.start(), *range.end()]);
         longs(env, &ends.flat_map(halves).collect::<Vec<_>>())
     })
@@ -163,6 +236,18 @@ pub fn decode<'local>(
         let id = ids.public()?.decode(&text(env, &shown).unwrap_or_default())?;
         longs(env, &halves(id))
     })
+}
+
+/// Converts the two parts of an `Instant` to nanoseconds since 1970.
+pub(crate) fn unix_nanos(seconds: jlong, nanos: jint) -> i128 {
+    i128::from(seconds) * NANOS_PER_SECOND + i128::from(nanos)
+}
+
+/// Converts nanoseconds since 1970 to the two arguments of `Instant.ofEpochSecond`.
+fn instant<'local>(env: &mut Env<'local>, time: i128) -> Result<JLongArray<'local>, Failure> {
+    let seconds = jlong::try_from(time / NANOS_PER_SECOND).map_err(Error::invalid)?;
+    let nanos = jlong::try_from(time % NANOS_PER_SECOND).map_err(Error::invalid)?;
+    longs(env, &[seconds, nanos])
 }
 
 /// Returns the form with this ordinal. A negative one means the scheme's default.

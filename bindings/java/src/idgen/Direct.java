@@ -15,11 +15,12 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * The calls for one id that need neither a wait nor an exception. They use the foreign function API, which is faster
- * than JNI. After 0 or null, call the method of {@link Native} that does the same.
+ * than JNI. After 0, false or null, call the method of {@link Native} that does the same.
  */
 final class Direct {
     private static final int TEXT_BYTES = 40;
-    /** Linking takes about 50 ms, so it begins only after this many calls, and no caller waits for it. */
+    private static final int PREFIXED_BYTES = 90;
+    /** Linking takes about 0.4 s of CPU time, so it begins only after this many calls, and no caller waits for it. */
     private static final int CALLS_TO_LINK = 10_000;
 
     private static volatile boolean isLinked;
@@ -83,8 +84,7 @@ final class Direct {
             return null;
         }
 
-        // A character outside Latin-1 becomes a question mark, which no id has.
-        byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
+        byte[] bytes = bytes(text);
         long[] id = new long[2];
         try {
             boolean isParsed = (boolean) Linked.PARSE.invokeExact(
@@ -113,6 +113,103 @@ final class Direct {
         }
     }
 
+    /** If the prefix is null, any prefix is accepted. */
+    static long[] parsePrefixed(Handle scheme, String text, String prefix) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] bytes = bytes(text);
+        byte[] prefixBytes = prefix == null ? new byte[0] : bytes(prefix);
+        int prefixLength = prefix == null ? -1 : prefixBytes.length;
+        long[] id = new long[2];
+        try {
+            boolean isParsed = (boolean) Linked.PARSE_PREFIXED.invokeExact(scheme.address, MemorySegment.ofArray(bytes),
+                bytes.length, MemorySegment.ofArray(prefixBytes), prefixLength, MemorySegment.ofArray(id));
+            return isParsed ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    static String formatPrefixed(Handle scheme, String prefix, long high, long low) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] bytes = bytes(prefix);
+        byte[] text = new byte[PREFIXED_BYTES];
+        try {
+            int length = (int) Linked.FORMAT_PREFIXED.invokeExact(
+                scheme.address, MemorySegment.ofArray(bytes), bytes.length, high, low, MemorySegment.ofArray(text));
+            return string(text, length);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    static boolean isValid(Handle scheme, long high, long low) {
+        if (!isReady()) {
+            return false;
+        }
+
+        try {
+            return (boolean) Linked.IS_VALID.invokeExact(scheme.address, high, low);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    /** Returns nanoseconds since 1970. */
+    static long timeOf(Handle scheme, long high, long low) {
+        if (!isReady()) {
+            return 0;
+        }
+
+        try {
+            return (long) Linked.TIME_OF.invokeExact(scheme.address, high, low);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    /** Returns nanoseconds since 1970. */
+    static long timeOfUuid(long high, long low) {
+        if (!isReady()) {
+            return 0;
+        }
+
+        try {
+            return (long) Linked.TIME_OF_UUID.invokeExact(high, low);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        }
+    }
+
+    static long[] at(Handle scheme, long seconds, int nanos) {
+        if (!isReady()) {
+            return null;
+        }
+
+        long[] id = new long[2];
+        try {
+            boolean isMade = (boolean) Linked.AT.invokeExact(scheme.address, seconds, nanos, MemorySegment.ofArray(id));
+            return isMade ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
     private static boolean isReady() {
         if (isLinked) {
             return true;
@@ -121,6 +218,11 @@ final class Direct {
             Thread.ofPlatform().name("idgen-link").daemon().start(Direct::link);
         }
         return false;
+    }
+
+    /** A character outside Latin-1 becomes a question mark, which no id or prefix has. */
+    private static byte[] bytes(String text) {
+        return text.getBytes(StandardCharsets.ISO_8859_1);
     }
 
     @SuppressWarnings("deprecation") // This constructor is right for ASCII, and small enough to be inlined.
@@ -143,6 +245,14 @@ final class Direct {
         static final MethodHandle NEXT_TEXT = function(2, JAVA_INT, JAVA_LONG, ADDRESS);
         static final MethodHandle PARSE = function(3, JAVA_BOOLEAN, JAVA_LONG, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS);
         static final MethodHandle FORMAT = function(4, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS);
+        static final MethodHandle PARSE_PREFIXED =
+            function(5, JAVA_BOOLEAN, JAVA_LONG, ADDRESS, JAVA_INT, ADDRESS, JAVA_INT, ADDRESS);
+        static final MethodHandle FORMAT_PREFIXED =
+            function(6, JAVA_INT, JAVA_LONG, ADDRESS, JAVA_INT, JAVA_LONG, JAVA_LONG, ADDRESS);
+        static final MethodHandle IS_VALID = function(7, JAVA_BOOLEAN, JAVA_LONG, JAVA_LONG, JAVA_LONG);
+        static final MethodHandle TIME_OF = function(8, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG);
+        static final MethodHandle TIME_OF_UUID = function(9, JAVA_LONG, JAVA_LONG, JAVA_LONG);
+        static final MethodHandle AT = function(10, JAVA_BOOLEAN, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS);
 
         @SuppressWarnings("restricted")
         private static MethodHandle function(int index, MemoryLayout result, MemoryLayout... parameters) {

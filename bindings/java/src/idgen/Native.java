@@ -10,8 +10,6 @@ final class Native {
     /** What a method whose name begins with {@code try} returns if it has no {@code long}. The others return null. */
     static final long NONE = -1;
 
-    private static final System.Logger LOG = System.getLogger("idgen");
-
     static {
         Library.load();
         connectLog();
@@ -92,6 +90,18 @@ final class Native {
 
     static native String format(long scheme, long high, long low, int form);
 
+    static native long[] parsePrefixed(long scheme, String text, String prefix);
+
+    static native String formatPrefixed(long scheme, String prefix, long high, long low);
+
+    static native void check(long scheme, long high, long low);
+
+    static native long[] timeOf(long scheme, long high, long low);
+
+    static native long[] timeOfUuid(long high, long low);
+
+    static native long[] at(long scheme, long seconds, int nanos);
+
     static native String[] inspect(long scheme, long high, long low);
 
     static native long[] between(long scheme, long fromSeconds, int fromNanos, long toSeconds, int toNanos);
@@ -150,6 +160,11 @@ final class Native {
     }
 
     private static void log(String level, String message) {
-        LOG.log(System.Logger.Level.valueOf(level), message);
+        Log.LOGGER.log(System.Logger.Level.valueOf(level), message);
+    }
+
+    /** Finds the logger at the first event, so a program that only generates UUIDs does not pay for that. */
+    private static final class Log {
+        static final System.Logger LOGGER = System.getLogger("idgen");
     }
 }

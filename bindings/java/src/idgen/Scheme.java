@@ -1,5 +1,7 @@
 package idgen;
 
+import java.lang.ref.Reference;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -85,6 +87,82 @@ public final class Scheme {
         return write(halves(id), form.ordinal());
     }
 
+    /** Formats a 64-bit id as {@code idgen generate --prefix} does, such as {@code order_0p1gwy0000w00}. */
+    public String formatPrefixed(String prefix, long id) {
+        return writePrefixed(prefix, halves(id));
+    }
+
+    /** Formats a 128-bit id with a prefix. For a UUID, the result is a TypeID. */
+    public String formatPrefixed(String prefix, UUID id) {
+        return writePrefixed(prefix, halves(id));
+    }
+
+    /** Parses a 64-bit id that must have this prefix. */
+    public long parsePrefixedLong(String text, String prefix) {
+        return parsePrefixed(Long.SIZE, text, Objects.requireNonNull(prefix, "prefix"))[1];
+    }
+
+    /** Parses a 128-bit id that must have this prefix. */
+    public UUID parsePrefixedUuid(String text, String prefix) {
+        return uuid(parsePrefixed(2 * Long.SIZE, text, Objects.requireNonNull(prefix, "prefix")), 0);
+    }
+
+    /** Returns the 8 bytes of a 64-bit id, in big-endian order. */
+    public byte[] toBytes(long id) {
+        check(halves(id));
+        return ByteBuffer.allocate(Long.BYTES).putLong(id).array();
+    }
+
+    /** Returns the 16 bytes of a 128-bit id, in big-endian order. */
+    public byte[] toBytes(UUID id) {
+        long[] halves = halves(id);
+        check(halves);
+        return ByteBuffer.allocate(2 * Long.BYTES).putLong(halves[0]).putLong(halves[1]).array();
+    }
+
+    /** Reads a 64-bit id from its 8 bytes, in big-endian order. */
+    public long longFromBytes(byte[] bytes) {
+        long id = wrap(Long.SIZE, bytes).getLong();
+        check(halves(id));
+        return id;
+    }
+
+    /** Reads a 128-bit id from its 16 bytes, in big-endian order. */
+    public UUID uuidFromBytes(byte[] bytes) {
+        ByteBuffer buffer = wrap(2 * Long.SIZE, bytes);
+        var id = new UUID(buffer.getLong(), buffer.getLong());
+        check(halves(id));
+        return id;
+    }
+
+    /** Returns a 64-bit id's timestamp, which is the start of its tick. It is much faster than {@link #inspect}. */
+    public Instant timeOf(long id) {
+        return time(halves(id));
+    }
+
+    /** Returns a 128-bit id's timestamp, which is the start of its tick. */
+    public Instant timeOf(UUID id) {
+        return time(halves(id));
+    }
+
+    /** Returns the timestamp of an id in the scheme's default encoding. */
+    public Instant timeOf(String text) {
+        return time(halves(text));
+    }
+
+    /**
+     * Returns an id with the given time and random bits, for a backfill. Of the built-in schemes, use {@code uuid-v7}
+     * or {@code ulid}. Ids with the same timestamp have no order.
+     */
+    public UUID uuidAt(Instant time) {
+        require(2 * Long.SIZE);
+        long seconds = time.getEpochSecond();
+        int nanos = time.getNano();
+
+        long[] direct = Direct.at(handle, seconds, nanos);
+        return uuid(direct != null ? direct : handle.call(scheme -> Native.at(scheme, seconds, nanos)), 0);
+    }
+
     /** Decodes a 64-bit id into its timestamp, node id, sequence number and other fields. */
     public Inspection inspect(long id) {
         return takeApart(halves(id));
@@ -143,6 +221,58 @@ public final class Scheme {
         return text != null ? text : handle.call(scheme -> Native.format(scheme, high, low, form));
     }
 
+    /** If the prefix is null, any prefix is accepted. */
+    long[] parsePrefixed(int width, String text, String prefix) {
+        require(width);
+        Objects.requireNonNull(text, "text");
+        long[] id = Direct.parsePrefixed(handle, text, prefix);
+        return id != null ? id : handle.call(scheme -> Native.parsePrefixed(scheme, text, prefix));
+    }
+
+    private String writePrefixed(String prefix, long[] id) {
+        Objects.requireNonNull(prefix, "prefix");
+        long high = id[0];
+        long low = id[1];
+        String text = Direct.formatPrefixed(handle, prefix, high, low);
+        return text != null ? text : handle.call(scheme -> Native.formatPrefixed(scheme, prefix, high, low));
+    }
+
+    private ByteBuffer wrap(int width, byte[] bytes) {
+        require(width);
+        if (bytes.length != width / Byte.SIZE) {
+            throw new IllegalArgumentException(
+                "expected " + width / Byte.SIZE + " bytes for an id of " + name() + ", found " + bytes.length);
+        }
+        return ByteBuffer.wrap(bytes);
+    }
+
+    private void check(long[] id) {
+        if (Direct.isValid(handle, id[0], id[1])) {
+            return;
+        }
+
+        try {
+            Native.check(handle.address, id[0], id[1]);
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    private Instant time(long[] id) {
+        long high = id[0];
+        long low = id[1];
+        long seconds = 0;
+        long nanos = Direct.timeOf(handle, high, low);
+        if (nanos == 0) {
+            long[] parts = handle.call(scheme -> Native.timeOf(scheme, high, low));
+            seconds = parts[0];
+            nanos = parts[1];
+        }
+
+        // With a single place that creates the instant, the compiler can do without the object.
+        return Instant.ofEpochSecond(seconds, nanos);
+    }
+
     private Inspection takeApart(long[] id) {
         return Inspection.of(handle.call(scheme -> Native.inspect(scheme, id[0], id[1])));
     }
@@ -168,7 +298,7 @@ public final class Scheme {
         return new long[] {id.getMostSignificantBits(), id.getLeastSignificantBits()};
     }
 
-    private static UUID uuid(long[] halves, int at) {
+    static UUID uuid(long[] halves, int at) {
         return new UUID(halves[at], halves[at + 1]);
     }
 }

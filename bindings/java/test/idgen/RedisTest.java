@@ -117,7 +117,7 @@ class RedisTest {
         }
     }
 
-    private static Process java(List<String> options, Class<?> main, String... arguments) throws IOException {
+    static Process java(List<String> options, Class<?> main, String... arguments) throws IOException {
         var command = new ArrayList<>(List.of(System.getProperty("java.home") + File.separator + "bin/java"));
         command.addAll(options);
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));

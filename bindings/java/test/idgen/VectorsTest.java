@@ -1,5 +1,6 @@
 package idgen;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -12,10 +13,12 @@ import java.io.IOException;
 import java.math.BigInteger;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 class VectorsTest {
@@ -93,6 +96,111 @@ class VectorsTest {
             Scheme scheme = scheme(vector);
             assertThrows(IllegalArgumentException.class, () -> scheme.inspect(vector.get("text").asText()));
         }
+    }
+
+    @Test
+    void referenceTimes() throws IOException {
+        for (JsonNode vector : vectors("inspect")) {
+            Scheme scheme = scheme(vector);
+            String text = vector.get("text").asText();
+            if (vector.get("unix_ms").isNull()) {
+                assertThrows(IllegalArgumentException.class, () -> scheme.timeOf(text));
+                continue;
+            }
+
+            Instant time = instant(vector.get("unix_ms"));
+            Object id = id(scheme, vector.get("number"));
+            assertEquals(time, scheme.timeOf(text));
+            assertEquals(time, id instanceof UUID uuid ? scheme.timeOf(uuid) : scheme.timeOf((long) id));
+            if (scheme.name().startsWith("uuid-")) {
+                assertEquals(time, Uuids.timeOf((UUID) id));
+            }
+        }
+    }
+
+    @Test
+    void referenceBytes() throws IOException {
+        for (JsonNode vector : vectors("bytes")) {
+            Scheme scheme = scheme(vector);
+            byte[] bytes = HexFormat.of().parseHex(vector.get("hex").asText());
+            Object id = id(scheme, vector.get("number"));
+            assertArrayEquals(bytes, id instanceof UUID uuid ? scheme.toBytes(uuid) : scheme.toBytes((long) id));
+            assertEquals(id, id instanceof UUID ? scheme.uuidFromBytes(bytes) : scheme.longFromBytes(bytes));
+        }
+    }
+
+    @Test
+    void referencePrefixedIds() throws IOException {
+        for (JsonNode vector : vectors("prefixed")) {
+            Scheme scheme = scheme(vector);
+            String prefix = vector.get("prefix").asText();
+            Object id = id(scheme, vector.get("number"));
+            String text = id instanceof UUID uuid
+                ? scheme.formatPrefixed(prefix, uuid) : scheme.formatPrefixed(prefix, (long) id);
+            assertEquals(vector.get("text").asText(), text);
+            assertEquals(id, parsePrefixed(vector));
+        }
+
+        for (JsonNode vector : vectors("invalid_prefixed")) {
+            assertThrows(IllegalArgumentException.class, () -> parsePrefixed(vector), vector.toString());
+        }
+    }
+
+    @Test
+    void referenceTypeIds() throws IOException {
+        for (JsonNode vector : vectors("typeids")) {
+            String prefix = vector.get("prefix").asText();
+            String text = vector.get("text").asText();
+            UUID id = UUID.fromString(vector.get("uuid").asText());
+            assertEquals(text, Uuids.typeId(prefix, id));
+            assertEquals(id, Uuids.parseTypeId(text, prefix));
+            assertEquals(new TypeId(prefix, id), Uuids.parseTypeId(text));
+            assertThrows(IllegalArgumentException.class, () -> Uuids.parseTypeId(text, "other"));
+        }
+    }
+
+    @Test
+    void referenceInvalidPublicIds() throws IOException {
+        for (JsonNode vector : vectors("invalid_public")) {
+            PublicIds ids =
+                PublicIds.of(vector.get("prefix").asText(), vector.get("scheme").asText(), vector.get("keys").asText());
+            Function<String, ?> decode = ids.scheme().bits() == 64 ? ids::decodeLong : ids::decodeUuid;
+            String text = vector.get("text").asText();
+            assertEquals(
+                assertThrows(IllegalArgumentException.class, () -> decode.apply(text)).getMessage(),
+                assertThrows(IllegalArgumentException.class, () -> decode.apply("\ud83c")).getMessage());
+        }
+    }
+
+    /** Other tests may have linked {@link Direct} already, so only a new process is sure to begin with JNI. */
+    @Test
+    void referenceConversionsAgreeThroughJniAndDirect() throws Exception {
+        assertEquals(0, RedisTest.java(List.of("-Xcheck:jni", "-XX:TieredStopAtLevel=1"), VectorsTest.class).waitFor());
+    }
+
+    public static void main(String[] arguments) throws IOException {
+        checkConversions();
+        Direct.link();
+        checkConversions();
+    }
+
+    private static void checkConversions() throws IOException {
+        var vectors = new VectorsTest();
+        vectors.referenceTimes();
+        vectors.referenceBytes();
+        vectors.referencePrefixedIds();
+        vectors.referenceTypeIds();
+
+        var conversions = new ConversionsTest();
+        conversions.anIdForAGivenTimeHasThatTime();
+        conversions.wrongValuesAreRefused();
+    }
+
+    private static Object parsePrefixed(JsonNode vector) {
+        Scheme scheme = scheme(vector);
+        String text = vector.get("text").asText();
+        String prefix = vector.get("prefix").asText();
+        return scheme.bits() == 64 ? scheme.parsePrefixedLong(text, prefix) : scheme.parsePrefixedUuid(text, prefix);
     }
 
     private static JsonNode vectors(String section) throws IOException {

@@ -178,14 +178,37 @@ public final class Scheme {
         return takeApart(halves(text));
     }
 
-    /** Returns the range of 64-bit ids with {@code from <= time < to}, if there are any. */
+    /**
+     * Returns the range of 64-bit ids with {@code from <= time < to}, if there are any.
+     *
+     * <p>If the layout uses all 64 bits, its later ids are negative. A range that reaches them only in the future ends
+     * at {@link Long#MAX_VALUE}. One that has existing ids of both signs causes an {@link IllegalArgumentException}.
+     */
     public Optional<Range<Long>> longsBetween(Instant from, Instant to) {
-        return between(Long.SIZE, from, to).map(ends -> new Range<>(ends[1], ends[3]));
+        Optional<Range<Long>> range = between(Long.SIZE, from, to).map(ends -> new Range<>(ends[1], ends[3]));
+        if (range.isEmpty() || range.get().first() <= range.get().last()) {
+            return range;
+        }
+
+        if (hasReachedTopBit(from)) {
+            throw new IllegalArgumentException("the ids of " + name() + " are negative from " + timeOf(Long.MIN_VALUE)
+                + " onwards, so they sort before earlier ones; query the times before and after that separately");
+        }
+        return Optional.of(new Range<>(range.get().first(), Long.MAX_VALUE));
     }
 
-    /** Returns the range of 128-bit ids with {@code from <= time < to}, if there are any. */
+    /**
+     * Returns the range of 128-bit ids with {@code from <= time < to}, if there are any.
+     *
+     * <p>{@link UUID#compareTo} takes the top bit for a sign. A range that reaches this bit only in the future ends
+     * before it: for a UUIDv7 or a ULID, in the year 6429.
+     */
     public Optional<Range<UUID>> uuidsBetween(Instant from, Instant to) {
-        return between(2 * Long.SIZE, from, to).map(ends -> new Range<>(uuid(ends, 0), uuid(ends, 2)));
+        return between(2 * Long.SIZE, from, to).map(ends -> {
+            // Databases compare UUIDs without a sign, so a range with existing ids on both sides is right for them.
+            boolean isClamped = ends[0] > ends[2] && !hasReachedTopBit(from);
+            return new Range<>(uuid(ends, 0), new UUID(isClamped ? Long.MAX_VALUE : ends[2], ends[3]));
+        });
     }
 
     /** Hashes a key's UTF-8 bytes to a shard. The result is the same in every language. */
@@ -282,6 +305,13 @@ public final class Scheme {
         long[] ends = handle.call(scheme ->
             Native.between(scheme, from.getEpochSecond(), from.getNano(), to.getEpochSecond(), to.getNano()));
         return ends.length == 0 ? Optional.empty() : Optional.of(ends);
+    }
+
+    /** Returns whether the ids from this time until now include one whose top bit is set. */
+    private boolean hasReachedTopBit(Instant from) {
+        Instant now = Instant.now();
+        int topOfLast = bits == Long.SIZE ? 3 : 2;
+        return from.isBefore(now) && between(bits, from, now).filter(ends -> ends[topOfLast] < 0).isPresent();
     }
 
     long[] halves(String text) {

@@ -23,6 +23,8 @@ final class Opener implements AutoCloseable {
     Opener(IdgenProperties properties, ApplicationContext context) throws IOException {
         this.properties = properties;
         this.context = context;
+        StoreOverride.check(properties.store(), context.getEnvironment());
+
         if (properties.store() != null && JdbcAddress.isInMemory(properties.store(), context)) {
             temporary = Files.createTempDirectory("idgen").toAbsolutePath();
             store = Optional.of(temporary.toString());

@@ -32,6 +32,9 @@ func (id *BinaryULID) Set(text string) error { return (*ULID)(id).Set(text) }
 // MarshalText is [ULID.MarshalText].
 func (id BinaryULID) MarshalText() ([]byte, error) { return ULID(id).MarshalText() }
 
+// AppendText is [ULID.AppendText].
+func (id BinaryULID) AppendText(buffer []byte) ([]byte, error) { return ULID(id).AppendText(buffer) }
+
 // UnmarshalText is [ULID.UnmarshalText].
 func (id *BinaryULID) UnmarshalText(text []byte) error { return (*ULID)(id).UnmarshalText(text) }
 
@@ -76,6 +79,9 @@ func (id *BinaryUUID) Set(text string) error { return (*UUID)(id).Set(text) }
 
 // MarshalText is [UUID.MarshalText].
 func (id BinaryUUID) MarshalText() ([]byte, error) { return UUID(id).MarshalText() }
+
+// AppendText is [UUID.AppendText].
+func (id BinaryUUID) AppendText(buffer []byte) ([]byte, error) { return UUID(id).AppendText(buffer) }
 
 // UnmarshalText is [UUID.UnmarshalText].
 func (id *BinaryUUID) UnmarshalText(text []byte) error { return (*UUID)(id).UnmarshalText(text) }

@@ -285,9 +285,9 @@ func (b *borrower) health(now clock.Instant) Health {
 		}
 	}
 	if b.problem != nil {
-		health.Err = fmt.Errorf("%w: %w", ErrUnavailable, b.problem)
+		health.Err = unavailable(b.problem)
 	} else if health.Left == 0 {
-		health.Err = fmt.Errorf("%w: %w", ErrUnavailable, errNoWindow)
+		health.Err = unavailable(errNoWindow)
 	}
 	return health
 }

@@ -91,7 +91,8 @@ func TestARevokedTokenNeedsAnOperator(t *testing.T) {
 		refusal.cause = errors.New(refusal.code)
 		b.request(at(9000))
 		b.receive(at(9000), grant{}, &refusal)
-		wraps(t, b.health(at(9000)).Err, ErrUnavailable, refusal.cause)
+		wraps(t, b.health(at(9000)).Err, refusal.cause)
+		equal(t, errors.Is(b.health(at(9000)).Err, ErrUnavailable), refusal.status == 503)
 		equal(t, errors.Is(b.hindrance(at(9000)), ErrRefused), refusal.status == 401)
 		equal(t, b.furtherWait() == openWait, refusal.status == 503)
 	}

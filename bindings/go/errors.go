@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// Every error from this package wraps one of these. Test for them with [errors.Is].
+// Every error from this package wraps exactly one of these. Test for them with [errors.Is].
 var (
 	// ErrInvalid means that an argument, a string or an environment variable is invalid.
 	ErrInvalid = errors.New("idgen: invalid input")
-	// ErrUnavailable means that the call timed out or was cancelled while it waited. A retry may help,
-	// unless the error also wraps ErrRefused.
+	// ErrUnavailable means that the call timed out or was cancelled while it waited. A retry may help.
 	ErrUnavailable = errors.New("idgen: unavailable")
 	// ErrRefused means that an operator must act: the servers reject the token or the name, the layout
 	// has changed, or the sequence is stopped.
@@ -39,7 +38,15 @@ func limitWait(ctx context.Context, wait time.Duration) (context.Context, contex
 // gaveUp is the error of a call whose context has ended. The cause may be nil.
 func gaveUp(ctx context.Context, cause error) error {
 	if cause == nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+		return unavailable(ctx.Err())
 	}
-	return fmt.Errorf("%w: %w: %w", ErrUnavailable, ctx.Err(), cause)
+	return unavailable(fmt.Errorf("%w: %w", ctx.Err(), cause))
+}
+
+// unavailable marks a problem as one that a retry may solve, unless an operator must act.
+func unavailable(problem error) error {
+	if errors.Is(problem, ErrRefused) {
+		return problem
+	}
+	return fmt.Errorf("%w: %w", ErrUnavailable, problem)
 }

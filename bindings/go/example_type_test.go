@@ -1,7 +1,10 @@
+//go:build goexperiment.jsonv2
+
 package idgen_test
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"log"
 
@@ -13,11 +16,13 @@ type OrderID idgen.ID
 
 func (id OrderID) MarshalText() ([]byte, error)     { return idgen.ID(id).MarshalText() }
 func (id *OrderID) UnmarshalText(text []byte) error { return (*idgen.ID)(id).UnmarshalText(text) }
-func (id *OrderID) UnmarshalJSON(data []byte) error { return (*idgen.ID)(id).UnmarshalJSON(data) }
+func (id *OrderID) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	return (*idgen.ID)(id).UnmarshalJSONFrom(decoder)
+}
 
 func ExampleID_integerType() {
-	var orders []OrderID
-	if err := json.Unmarshal([]byte(`["794354201395228673", 7]`), &orders); err != nil {
+	orders := []OrderID{1, 2, 3}
+	if err := json.Unmarshal([]byte(`["794354201395228673", 7, null]`), &orders); err != nil {
 		log.Fatal(err)
 	}
 	text, err := json.Marshal(orders)
@@ -25,5 +30,5 @@ func ExampleID_integerType() {
 		log.Fatal(err)
 	}
 	fmt.Println(string(text))
-	// Output: ["794354201395228673","7"]
+	// Output: ["794354201395228673","7","0"]
 }

@@ -36,12 +36,11 @@ func recordOpen(label string, err error) { failedOpens.recordOutcome(label, err)
 // recordOutcome records the outcome of an open, unless the caller has caused its failure.
 func (f *openFailures) recordOutcome(label string, err error) {
 	now := clock.Now()
-	isLendersFault := errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrRefused)
 	switch {
 	case now.IsInBubble:
 	case err == nil:
 		f.forget(label)
-	case isLendersFault && !errors.Is(err, context.Canceled):
+	case errors.Is(err, ErrUnavailable) && !errors.Is(err, context.Canceled):
 		f.record(label, now.Monotonic)
 	}
 }

@@ -233,6 +233,7 @@ func TestARevokedTokenIsRefusedInCallsAndInHealth(t *testing.T) {
 	defer cancel()
 	_, err := ids.Generate(ctx)
 	wraps(t, err, ErrRefused)
+	equal(t, errors.Is(err, ErrUnavailable), false)
 }
 
 func TestOpenWithoutAStoreNamesBothWays(t *testing.T) {

@@ -48,8 +48,11 @@ func (id ID) String() string { return strconv.FormatInt(int64(id), 10) }
 func (id *ID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
 
 // MarshalText returns the id in decimal.
-func (id ID) MarshalText() ([]byte, error) {
-	return strconv.AppendInt(make([]byte, 0, 20), int64(id), 10), nil
+func (id ID) MarshalText() ([]byte, error) { return id.AppendText(make([]byte, 0, 20)) }
+
+// AppendText appends the id in decimal.
+func (id ID) AppendText(buffer []byte) ([]byte, error) {
+	return strconv.AppendInt(buffer, int64(id), 10), nil
 }
 
 // UnmarshalText reads a decimal id.
@@ -106,8 +109,11 @@ func (id AnyID) String() string { return strconv.FormatUint(uint64(id), 10) }
 func (id *AnyID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
 
 // MarshalText returns the id in decimal.
-func (id AnyID) MarshalText() ([]byte, error) {
-	return strconv.AppendUint(make([]byte, 0, 20), uint64(id), 10), nil
+func (id AnyID) MarshalText() ([]byte, error) { return id.AppendText(make([]byte, 0, 20)) }
+
+// AppendText appends the id in decimal.
+func (id AnyID) AppendText(buffer []byte) ([]byte, error) {
+	return strconv.AppendUint(buffer, uint64(id), 10), nil
 }
 
 // UnmarshalText reads a decimal id.

@@ -5,13 +5,16 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"encoding"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+	"uuid"
 
 	"idgen.invalid/idgen/internal/clock"
 )
@@ -102,6 +105,25 @@ func TestAULIDScansFromBinaryAndUUIDColumns(t *testing.T) {
 		var got ULID
 		equal(t, got.Scan(source), nil)
 		equal(t, got, id)
+	}
+}
+
+func TestEach128BitTypeScansAStandardUUID(t *testing.T) {
+	standard := uuid.NewV7()
+	var id UUID
+	var binaryID BinaryUUID
+	var ulid ULID
+	var binaryULID BinaryULID
+	for _, target := range []sql.Scanner{&id, &binaryID, &ulid, &binaryULID} {
+		equal(t, target.Scan(standard), nil)
+	}
+	equal(t, [4][16]byte{id, binaryID, ulid, binaryULID}, [4][16]byte{standard, standard, standard, standard})
+}
+
+func TestEachTypeAppendsItsString(t *testing.T) {
+	for _, id := range []any{ID(5), AnyID(1 << 63), NewUUIDv7(), NewULID(), BinaryUUID(NewUUIDv7()), BinaryULID(NewULID())} {
+		text := must(id.(encoding.TextAppender).AppendText([]byte("id=")))
+		equal(t, string(text), fmt.Sprint("id=", id))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"encoding/json"
 	"fmt"
+	"time"
 )
 
 // maxSafeInteger is the largest number that JavaScript cannot have got by rounding another.
@@ -31,6 +32,30 @@ func (n *TextOrNumber[T]) UnmarshalJSON(data []byte) error {
 	}
 	return json.Unmarshal(data, &n.ID)
 }
+
+// The next three methods exist because json/v2 has no encoding for a Duration or an error.
+
+// MarshalJSON writes Left in nanoseconds, and Err as its message or as null.
+func (h Health) MarshalJSON() ([]byte, error) {
+	fields := struct {
+		Left time.Duration
+		Node uint64
+		Err  *string
+	}{Left: h.Left, Node: h.Node}
+	if h.Err != nil {
+		fields.Err = new(h.Err.Error())
+	}
+	return json.Marshal(fields)
+}
+
+// layoutFields is a Layout without its methods.
+type layoutFields Layout
+
+// MarshalJSON writes the layout's fields, with Tick in nanoseconds.
+func (l Layout) MarshalJSON() ([]byte, error) { return json.Marshal(layoutFields(l)) }
+
+// UnmarshalJSON reads what [Layout.MarshalJSON] writes.
+func (l *Layout) UnmarshalJSON(data []byte) error { return json.Unmarshal(data, (*layoutFields)(l)) }
 
 // readJSONID passes the digits of a JSON string or of a small number to `read`.
 func readJSONID(data []byte, read func(digits []byte) error) error {

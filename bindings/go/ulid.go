@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"database/sql/driver"
 	"time"
+	"uuid"
 )
 
 // ULID is a 128-bit id whose 26-character string sorts by time. In SQL it is a string. For binary
@@ -62,6 +63,13 @@ func (id ULID) MarshalText() ([]byte, error) {
 	return text[:], nil
 }
 
+// AppendText appends the same text as String.
+func (id ULID) AppendText(buffer []byte) ([]byte, error) {
+	var text [26]byte
+	writeULID(&text, (*[16]byte)(&id))
+	return append(buffer, text[:]...), nil
+}
+
 // UnmarshalText accepts the same formats as [ParseULID].
 func (id *ULID) UnmarshalText(text []byte) error {
 	if !readULID((*[16]byte)(id), text) {
@@ -74,7 +82,8 @@ func (id *ULID) UnmarshalText(text []byte) error {
 // for a uuid column use UUID(id).
 func (id ULID) Value() (driver.Value, error) { return id.String(), nil }
 
-// Scan reads a ULID string, a UUID string or 16 bytes. For a nullable column, use *ULID.
+// Scan reads a ULID string, a UUID string, 16 bytes or a [uuid.UUID]. For a nullable column, use
+// *ULID.
 func (id *ULID) Scan(source any) error {
 	switch source := source.(type) {
 	case string:
@@ -83,6 +92,9 @@ func (id *ULID) Scan(source any) error {
 		if len(source) != len(id) {
 			return id.UnmarshalText(source)
 		}
+		*id = ULID(source)
+		return nil
+	case uuid.UUID:
 		*id = ULID(source)
 		return nil
 	}

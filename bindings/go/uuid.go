@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"time"
+	"uuid"
 )
 
 // UUID is a UUID of any version (RFC 9562). It converts to the UUID types of other packages that are
@@ -117,6 +118,13 @@ func (id UUID) MarshalText() ([]byte, error) {
 	return text[:], nil
 }
 
+// AppendText appends the same text as String.
+func (id UUID) AppendText(buffer []byte) ([]byte, error) {
+	var text [36]byte
+	writeUUID(&text, (*[16]byte)(&id))
+	return append(buffer, text[:]...), nil
+}
+
 // UnmarshalText accepts the same formats as [ParseUUID].
 func (id *UUID) UnmarshalText(text []byte) error {
 	if !readUUID((*[16]byte)(id), text) {
@@ -128,7 +136,7 @@ func (id *UUID) UnmarshalText(text []byte) error {
 // Value returns the UUID as a string, for database/sql. For a binary column, use [BinaryUUID].
 func (id UUID) Value() (driver.Value, error) { return id.String(), nil }
 
-// Scan reads a string or 16 bytes. For a nullable column, use *UUID.
+// Scan reads a string, 16 bytes or a [uuid.UUID]. For a nullable column, use *UUID.
 func (id *UUID) Scan(source any) error {
 	switch source := source.(type) {
 	case string:
@@ -137,6 +145,9 @@ func (id *UUID) Scan(source any) error {
 		if len(source) != len(id) {
 			return id.UnmarshalText(source)
 		}
+		*id = UUID(source)
+		return nil
+	case uuid.UUID:
 		*id = UUID(source)
 		return nil
 	}

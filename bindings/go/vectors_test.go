@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"testing"
 	"time"
+	"uuid"
 )
 
 // vectors are those of the Rust library and the other packages.
@@ -33,8 +34,16 @@ type vectors struct {
 		Version               int
 		Namespace, Name, Text string
 	}
-	Invalid []struct{ Scheme, Text string }
+	Invalid         []struct{ Scheme, Text string }
+	Prefixed        []prefixedVector
+	InvalidPrefixed []prefixedVector `json:"invalid_prefixed"`
+	TypeIDs         []struct{ Prefix, UUID, Text string }
+	Public          []prefixedVector
+	InvalidPublic   []prefixedVector `json:"invalid_public"`
 }
+
+// prefixedVector is a prefixed id, which has a Number, or a public id, which has Keys and an ID.
+type prefixedVector struct{ Scheme, Prefix, Text, Number, Keys, ID string }
 
 func TestReferenceGeneratorsForTests(t *testing.T) {
 	checked := 0
@@ -162,4 +171,80 @@ func TestReferenceUUIDsOfNames(t *testing.T) {
 		checked++
 	}
 	equal(t, checked >= 2, true)
+}
+
+// prefixedCalls has the calls for the type that holds a scheme's ids. Each reads a vector's text, and
+// returns the id and the text that it writes for that id.
+type prefixedCalls struct {
+	prefixed func(prefixedVector) (number, text string, err error)
+	public   func(prefixedVector) (id, text string, err error)
+}
+
+var prefixedCallsOf = map[string]prefixedCalls{
+	"snowflake": prefixedCallsFor[ID](),
+	"twitter":   prefixedCallsFor[int64](),
+	"discord":   prefixedCallsFor[AnyID](),
+	"number":    prefixedCallsFor[uint64](),
+	"uuid-v7":   prefixedCallsFor[uuid.UUID](),
+	"ulid":      prefixedCallsFor[ULID](),
+}
+
+func prefixedCallsFor[T Bits]() prefixedCalls {
+	return prefixedCalls{
+		prefixed: func(vector prefixedVector) (string, string, error) {
+			id, err := ParsePrefixed[T](vector.Text, vector.Prefix)
+			if err != nil {
+				return "", "", err
+			}
+			number := must(widen(id))
+			return new(big.Int).SetBytes(number[:]).String(), must(FormatPrefixed(vector.Prefix, id)), nil
+		},
+		public: func(vector prefixedVector) (string, string, error) {
+			ids := must(NewPublicIDs[T](vector.Prefix, vector.Keys))
+			id, err := ids.Decode(vector.Text)
+			return fmt.Sprint(id), must(ids.Encode(id)), err
+		},
+	}
+}
+
+func TestReferencePrefixedIDs(t *testing.T) {
+	all := readJSON[vectors](t, "../vectors.json")
+	equal(t, len(all.Prefixed) > 0 && len(all.InvalidPrefixed) > 0, true)
+	for _, want := range all.Prefixed {
+		number, text, err := prefixedCallsOf[want.Scheme].prefixed(want)
+		equal(t, err, nil)
+		equal(t, number, want.Number)
+		equal(t, text, want.Text)
+	}
+	for _, vector := range all.InvalidPrefixed {
+		_, _, err := prefixedCallsOf[vector.Scheme].prefixed(vector)
+		wraps(t, err, ErrInvalid)
+	}
+}
+
+func TestReferenceTypeIDs(t *testing.T) {
+	all := readJSON[vectors](t, "../vectors.json").TypeIDs
+	equal(t, len(all) > 0, true)
+	for _, want := range all {
+		prefix, id, err := ParseTypeID(want.Text)
+		equal(t, err, nil)
+		equal(t, prefix, want.Prefix)
+		equal(t, id.String(), want.UUID)
+		equal(t, must(FormatPrefixed(prefix, id)), want.Text)
+	}
+}
+
+func TestReferencePublicIDs(t *testing.T) {
+	all := readJSON[vectors](t, "../vectors.json")
+	equal(t, len(all.Public) > 0 && len(all.InvalidPublic) > 0, true)
+	for _, want := range all.Public {
+		id, text, err := prefixedCallsOf[want.Scheme].public(want)
+		equal(t, err, nil)
+		equal(t, id, want.ID)
+		equal(t, text, want.Text)
+	}
+	for _, vector := range all.InvalidPublic {
+		_, _, err := prefixedCallsOf[vector.Scheme].public(vector)
+		equal(t, err, errPublicID)
+	}
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"log"
+	standard "uuid"
 
 	"github.com/bwmarrin/snowflake"
 	"github.com/google/uuid"
@@ -35,6 +36,7 @@ func generatorComparisons() (comparisons []comparison, closeAll func()) {
 	peerFull := rising(func() int64 { return int64(fullPeer.Generate()) })
 	oursV7 := distinct(func() [16]byte { return idgen.NewUUIDv7() })
 	peerV7 := distinct(func() [16]byte { return must(uuid.NewV7()) })
+	standardV7 := distinct(func() [16]byte { return standard.NewV7() })
 	oursV4 := distinct(func() [16]byte { return idgen.NewUUIDv4() })
 	peerV4 := distinct(func() [16]byte { return uuid.New() })
 	oursULID := distinct(func() [16]byte { return idgen.NewULID() })
@@ -49,6 +51,8 @@ func generatorComparisons() (comparisons []comparison, closeAll func()) {
 		{"snowflake, full layout, processor time", bwmarrin, processor, oursFull, peerFull},
 		{"`NewUUIDv7`, tight loop", google, tight, oursV7, peerV7},
 		{"`NewUUIDv7`, 1,000 a second", google, paced, oursV7, peerV7},
+		{"`NewUUIDv7`, tight loop", "the standard library", tight, oursV7, standardV7},
+		{"`NewUUIDv7`, 1,000 a second", "the standard library", paced, oursV7, standardV7},
 		{"`NewUUIDv4`, tight loop", google, tight, oursV4, peerV4},
 		{"`NewULID`, tight loop", oklog, tight, oursULID, peerULID},
 	}

@@ -39,6 +39,13 @@ impl OpenError {
             Self::Sequence { error, .. } => error.kind(),
         }
     }
+
+    /// Returns whether the message already says what to do about the state folder.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn advises_on_state_folder(&self) -> bool {
+        matches!(self, Self::Lease(LeaseError::Store(cause)) if cannot_create_state_folder(cause))
+    }
 }
 
 impl fmt::Display for OpenError {

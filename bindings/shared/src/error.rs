@@ -153,9 +153,8 @@ impl From<OpenError> for Error {
         let failed = Self::new(error.kind().into(), &error);
         match &error {
             OpenError::Lease(LeaseError::Store(cause)) if is_io(cause) => {
-                // The message for too many open files has its own advice.
-                let remedy = if cause.is_limit_on_files() { None } else { cause.remedy() };
-                failed.of_folder(remedy)
+                let has_advice = cause.is_limit_on_files() || error.advises_on_state_folder();
+                failed.of_folder(if has_advice { None } else { cause.remedy() })
             }
             OpenError::Lease(LeaseError::Drift { drift, longest }) => Self::new(
                 failed.kind,

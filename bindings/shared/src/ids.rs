@@ -15,7 +15,7 @@ use crate::ending::Ending;
 use crate::error::is_failure_of_store;
 use crate::exit::{Close, Listed};
 use crate::options::widened;
-use crate::origin::{self, Home};
+use crate::origin::{self, Destination, Home};
 use crate::sharers::Sharers;
 use crate::{Error, Health, Kind, Options, Pending, Scheme, TextBuf, log, metrics};
 
@@ -65,6 +65,7 @@ impl Ids {
             let has_node = recipe.settings.node.is_some();
 
             // A deserialised handle must find the store that its original used.
+            let mut destination = Destination::default();
             if let Some(origin) = options.origin.take() {
                 let environment = crate::Environment::current();
                 let finding = Pending::blocking(move || {
@@ -74,7 +75,8 @@ impl Ids {
                 if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
                     metrics::of_process().open_failed(recipe.scheme.name.as_str());
                 }
-                options.store = found?;
+                destination = found?;
+                options.store.clone_from(&destination.store);
             }
 
             let home =
@@ -96,7 +98,7 @@ impl Ids {
             if opened.as_ref().is_err_and(is_failure_of_store) {
                 metrics::of_process().open_failed(recipe.scheme.name.as_str());
             }
-            let ids = opened?;
+            let ids = opened.map_err(|error| destination.explain(error.into()))?;
 
             let counts_calls = is_measured.unwrap_or_else(metrics::are_calls_measured);
             let meter = metrics::of_process().open_meter(&OpenedGenerator {

@@ -96,6 +96,7 @@ impl Home {
         let origin = Origin {
             format: FORMAT,
             store: if is_whole { self.store.clone() } else { without_password(&self.store) },
+            lacks_password: !is_whole && !passwords(&self.store).is_empty(),
             label: self.label(),
             fleet: self.fleet(),
             witness: self.witness()?,
@@ -161,6 +162,9 @@ impl std::fmt::Debug for Home {
 struct Origin {
     format: u32,
     store: String,
+    /// Whether `store` had a password. Origins of earlier releases lack this field.
+    #[serde(default)]
+    lacks_password: bool,
     label: String,
     fleet: Option<String>,
     witness: Option<String>,
@@ -208,9 +212,32 @@ impl Origin {
     }
 }
 
-/// Returns the `store` argument that connects this process to an origin's store, or `None` if it
-/// should use `own`, the environment's store. The call may query a local server.
-pub(crate) fn store_of(origin: &str, own: Result<Home, Error>) -> Result<Option<String>, Error> {
+/// Where a copy of a handle is opened.
+#[derive(Default)]
+pub(crate) struct Destination {
+    /// The `store` argument, or `None` for the environment's store.
+    pub(crate) store: Option<String>,
+    /// Whether the address is an origin's, from which the password was removed.
+    lacks_password: bool,
+}
+
+impl Destination {
+    /// Adds the way out to an error from this store, if the address lacks its password.
+    pub(crate) fn explain(&self, mut error: Error) -> Error {
+        if self.lacks_password {
+            error.message = format!(
+                "{error}; a serialised handle omits the store's password, so set {STORE_VARIABLE} \
+                 in this process to the same store, with its password"
+            )
+            .into();
+        }
+        error
+    }
+}
+
+/// Finds out how this process connects to an origin's store. `own` is the environment's store. The
+/// call may query a local server.
+pub(crate) fn store_of(origin: &str, own: Result<Home, Error>) -> Result<Destination, Error> {
     let origin = serde_json::from_str::<Origin>(origin).ok();
     let origin = origin.filter(|origin| origin.format == FORMAT);
     let origin = origin.ok_or_else(|| {
@@ -224,12 +251,15 @@ pub(crate) fn store_of(origin: &str, own: Result<Home, Error>) -> Result<Option<
         && let Ok(own) = own
         && origin.is_served_by(&own)?
     {
-        return Ok((!origin.is_from_environment).then_some(own.store));
+        let store = (!origin.is_from_environment).then_some(own.store);
+        return Ok(Destination { store, lacks_password: false });
     }
 
     let home = Home::new(Some(&origin.store))?;
-    if origin.is_found_at(&home)? {
-        return Ok(Some(origin.store));
+    let destination =
+        Destination { store: Some(origin.store.clone()), lacks_password: origin.lacks_password };
+    if origin.is_found_at(&home).map_err(|error| destination.explain(error))? {
+        return Ok(destination);
     }
 
     let way_out = match home.path() {

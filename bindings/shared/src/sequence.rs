@@ -61,7 +61,10 @@ impl Sequence {
             if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
                 metrics::of_process().sequence_open_failed(&name);
             }
-            Self::opened(&name, found?.as_deref(), None)
+
+            let destination = found?;
+            Self::opened(&name, destination.store.as_deref(), None)
+                .map_err(|error| destination.explain(error))
         })
     }
 

@@ -2,7 +2,7 @@
 // Measures idgen beside other libraries, in turns, and prints a table of medians.
 
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
+import { randomUUID, randomUUIDv7 } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -105,7 +105,13 @@ compare("decimal", {
   idgen: () => texts.generate(),
   "@sapphire/snowflake": () => sapphire.generate().toString(),
 });
-compare("UUID", { idgen: uuid7, "crypto.randomUUID": randomUUID, uuid: v7, uuidv7 });
+compare("UUID", {
+  idgen: uuid7,
+  "crypto.randomUUID": randomUUID,
+  "crypto.randomUUIDv7": randomUUIDv7,
+  uuid: v7,
+  uuidv7,
+});
 compare("ULID", { idgen: ulid, ulid: monotonicFactory(), ulidx: ulidxFactory() });
 
 await Promise.all([numbers.close(), texts.close()]);

@@ -55,6 +55,8 @@ export interface BigIntOption {
   bigint?: boolean | undefined;
 }
 
+const UNPAIRED_SURROGATE = /\p{Surrogate}/u;
+
 export function invalid(message: string): IdgenError {
   return Object.assign(new TypeError(message), { code: "ERR_IDGEN_INVALID" as const });
 }
@@ -83,11 +85,15 @@ export function count(name: string, value: number): number {
   throw invalid(`${name} must be an integer from 0 to 2^32 - 1`);
 }
 
+/** Node's conversion to UTF-8 replaces each unpaired surrogate, which would make different strings equal. */
 export function text(name: string, value: string): string {
-  if (typeof value === "string") {
-    return value;
+  if (typeof value !== "string") {
+    throw invalid(`${name} must be a string, not ${value === null ? "null" : typeof value}`);
   }
-  throw invalid(`${name} must be a string, not ${value === null ? "null" : typeof value}`);
+  if (UNPAIRED_SURROGATE.test(value)) {
+    throw invalid(`${name} contains an unpaired surrogate, so it cannot be encoded as UTF-8`);
+  }
+  return value;
 }
 
 export function optional<T, R>(

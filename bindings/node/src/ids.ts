@@ -13,6 +13,7 @@ import {
 } from "./arguments.js";
 import { type NativeIds, native, variables } from "./native.js";
 import { type Inspection, type Range, Scheme } from "./scheme.js";
+import type { Time } from "./time.js";
 
 export interface IdsOptions extends BigIntOption {
   /**
@@ -71,6 +72,8 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   readonly scheme: Scheme<T>;
   readonly #native: NativeIds;
   readonly #isBigint: boolean;
+  /** Whether `shared` has opened this handle for the whole process. */
+  #isShared = false;
   #closing: Promise<void> | undefined;
 
   private constructor(ids: NativeIds, isBigint: boolean) {
@@ -110,8 +113,11 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
       declinesReserve: !(options.reserve ?? true),
       key,
     };
-    const ids = await native().openIds(text("the scheme", scheme), settings, variables());
-    return new Ids(ids, settings.isBigint);
+    const opened = await native().openIds(text("the scheme", scheme), settings, variables());
+
+    const ids = new Ids(opened, settings.isBigint);
+    ids.#isShared = key !== undefined;
+    return ids;
   }
 
   /** Returns a deterministic handle for tests, which generates the same ids in every run. */
@@ -204,7 +210,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   }
 
   /** Returns the range of ids with `from <= time < to`, or `null` if there are none. */
-  between(from: Date, to: Date): Range<T> | null {
+  between(from: Time, to: Time): Range<T> | null {
     return this.scheme.between(from, to);
   }
 
@@ -235,8 +241,9 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return this.#closing;
   }
 
+  /** Closes the handle, unless it is from `shared`, whose other callers still need it. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    return this.#isShared ? Promise.resolve() : this.close();
   }
 }
 

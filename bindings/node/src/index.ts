@@ -13,4 +13,5 @@ export { ulid, uuid4, uuid7, uuidOfName } from "./random.js";
 export { type Form, type Inspection, type Range, Scheme } from "./scheme.js";
 export { Sequence, type SequenceOptions } from "./sequence.js";
 export { uuidVersion } from "./shapes.js";
+export type { Time } from "./time.js";
 export { fromBytes, isValid, parseTypeid, timeOf, toBytes, typeid } from "./values.js";

@@ -45,6 +45,14 @@ export function load(): unknown {
   } catch (cause) {
     failures.push(cause);
   }
+  const forbidden = failures.find((cause) => Object(cause).code === "ERR_DLOPEN_DISABLED");
+  if (forbidden !== undefined) {
+    throw new Error(
+      "this process may not load idgen's native library; with --permission, also pass " +
+        "--allow-addons, and do not pass --no-addons",
+      { cause: forbidden },
+    );
+  }
   throw new Error(
     `idgen has no native library that loads on this machine; install the same version of ${optional}, ` +
       "or install idgen from git, which compiles the library. That package is missing after " +

@@ -33,6 +33,10 @@ export interface NativeScheme {
   bits(): 64 | 128;
   parse(text: string, form?: string): bigint;
   format(id: bigint, form?: string): string;
+  formatPrefixed(prefix: string, id: bigint): string;
+  parsePrefixed(text: string, prefix: string): bigint;
+  isValid(id: string | bigint): boolean;
+  time(id: bigint): number;
   inspect(id: bigint): {
     scheme: string;
     text: string;
@@ -43,9 +47,9 @@ export interface NativeScheme {
   };
   toBytes(id: bigint): number[];
   readBytes(bytes: Uint8Array): bigint;
-  at(millis: number): bigint;
+  at(nanos: bigint): bigint;
   shardOfKey(key: Uint8Array): bigint;
-  between(from: number, to: number): [bigint, bigint] | null;
+  between(fromNanos: bigint, toNanos: bigint): [bigint, bigint] | null;
 }
 
 export interface NativeSequence {
@@ -95,6 +99,7 @@ interface Native {
   ): NativePublicIds;
   schemeNames(): string[];
   uuidOfName(version: number, namespace: string, name: Uint8Array): string;
+  timeOfText(text: string): number;
   typeid(prefix: string, uuid: string): string;
   parseTypeid(text: string, prefix?: string): [string, string];
   openSequence(

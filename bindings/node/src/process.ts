@@ -7,7 +7,8 @@ const handles = new Map<string, Promise<Ids<string | bigint>>>();
 
 /**
  * Returns the process-wide handle for this scheme and these options, opening it on the first call. Reloaded
- * modules, test files and worker threads all share its node id, so closing it affects all of them.
+ * modules, test files and worker threads all share its node id, so `close` affects all of them.
+ * `await using` leaves it open.
  */
 export function shared(
   scheme: string,

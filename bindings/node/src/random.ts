@@ -1,8 +1,8 @@
 // Ids that need no node id, and so no handle.
 
-import { count, isUint8Array, text } from "./arguments.js";
+import { count, text } from "./arguments.js";
 import { native } from "./native.js";
-import { named } from "./scheme.js";
+import { bytesToHash, named } from "./scheme.js";
 import { givenTime, refuseBytes, type Time } from "./time.js";
 
 type Generate = () => string;
@@ -50,11 +50,10 @@ export function uuidOfName(
   name: string | Uint8Array,
   version: 3 | 5 | 8 = 5,
 ): string {
-  const bytes = isUint8Array(name) ? name : Buffer.from(text("the name", name));
   return native().uuidOfName(
     count("the version", version),
     text("the namespace", namespace),
-    bytes,
+    bytesToHash("name", name),
   );
 }
 

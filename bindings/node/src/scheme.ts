@@ -2,14 +2,13 @@ import {
   type BigIntOption,
   checkOptions,
   invalid,
-  isIdgenError,
   isUint8Array,
   optional,
   shown,
   text,
 } from "./arguments.js";
 import { type NativeScheme, native } from "./native.js";
-import { milliseconds } from "./time.js";
+import { nanoseconds, type Time } from "./time.js";
 
 /** A string encoding for ids. */
 export type Form = "decimal" | "hex" | "base32" | "base58" | "base62" | "uuid";
@@ -80,6 +79,21 @@ export class Scheme<T extends string | bigint = string> {
     return this.#native.format(this.numberOf(id), optional(text, "the form", form));
   }
 
+  /** Formats an id as `idgen generate --prefix` does, such as `order_1asd13xh1f800`. */
+  formatPrefixed(prefix: string, id: string | bigint): string {
+    return this.#native.formatPrefixed(text("the prefix", prefix), this.numberOf(id));
+  }
+
+  /** Parses the result of `formatPrefixed`. Any other prefix throws. */
+  parsePrefixed(id: string, prefix: string): T {
+    return this.#id(this.#native.parsePrefixed(text("the id", id), text("the prefix", prefix)));
+  }
+
+  /** Returns an id's timestamp. */
+  timeOf(id: string | bigint): Date {
+    return new Date(this.#native.time(this.numberOf(id)));
+  }
+
   /** Decodes an id into its timestamp, node id, sequence number and other fields. */
   inspect(id: string | bigint): Inspection<T> {
     const found = this.#native.inspect(this.numberOf(id));
@@ -95,24 +109,19 @@ export class Scheme<T extends string | bigint = string> {
   }
 
   /** Returns the range of ids with `from <= time < to`, or `null` if there are none. */
-  between(from: Date, to: Date): Range<T> | null {
-    const ends = this.#native.between(milliseconds(from), milliseconds(to));
+  between(from: Time, to: Time): Range<T> | null {
+    const ends = this.#native.between(nanoseconds(from), nanoseconds(to));
     return ends && { first: this.#id(ends[0]), last: this.#id(ends[1]) };
   }
 
   /** Returns an id with the given time and random bits, for a backfill. Use it with `uuid-v7` or `ulid`. */
-  at(time: Date | number): T {
-    return this.#id(
-      this.#native.at(milliseconds(typeof time === "number" ? new Date(time) : time)),
-    );
+  at(time: Time): T {
+    return this.#id(this.#native.at(nanoseconds(time)));
   }
 
   /** Hashes a key to a shard. The result is the same in every language. A string is encoded as UTF-8. */
   shardOfKey(key: string | Uint8Array): number {
-    if (!isUint8Array(key) && /\p{Surrogate}/u.test(text("a key other than a Uint8Array", key))) {
-      throw invalid("the key contains an unpaired surrogate, so it cannot be encoded as UTF-8");
-    }
-    const shard = Number(this.#native.shardOfKey(isUint8Array(key) ? key : Buffer.from(key)));
+    const shard = Number(this.#native.shardOfKey(bytesToHash("key", key)));
     if (!Number.isSafeInteger(shard)) {
       throw invalid(`this shard of ${this.name} needs more than the 53 bits of a number`);
     }
@@ -121,14 +130,7 @@ export class Scheme<T extends string | bigint = string> {
 
   /** Returns whether the value is an id of this scheme. */
   isValid(id: unknown): boolean {
-    try {
-      return this.format(id as string) !== "";
-    } catch (error) {
-      if (isIdgenError(error) && error.code === "ERR_IDGEN_INVALID") {
-        return false;
-      }
-      throw error;
-    }
+    return (typeof id === "string" || typeof id === "bigint") && this.#native.isValid(id);
   }
 
   /** Returns the id as 8 or 16 big-endian bytes. */
@@ -155,6 +157,13 @@ export class Scheme<T extends string | bigint = string> {
     }
     return typeof id === "bigint" ? id : this.#native.parse(text("the id", id));
   }
+}
+
+/** @internal Returns the bytes themselves, or a string's UTF-8. */
+export function bytesToHash(name: string, value: string | Uint8Array): Uint8Array {
+  return isUint8Array(value)
+    ? value
+    : Buffer.from(text(`a ${name} other than a Uint8Array`, value));
 }
 
 const schemes = new Map<string, Scheme>();

@@ -1,10 +1,21 @@
-// Finds the time among the arguments of `uuid7` and `ulid`. Both entries use this file, so it imports
-// nothing from Node.
+// Reads times, and finds the time among the arguments of `uuid7` and `ulid`. Both entries use this file,
+// so it imports nothing from Node.
 
 import { invalid, isDate, isUint8Array } from "./arguments.js";
 
-/** A `Date`, or milliseconds since 1970. */
-export type Time = Date | number;
+/** A `Temporal.Instant` or a `Temporal.ZonedDateTime`. A program may lack Temporal's own types. */
+interface ExactTime {
+  readonly epochNanoseconds: bigint;
+}
+
+/** A `Date`, a `Temporal.Instant`, a `Temporal.ZonedDateTime`, or milliseconds since 1970. */
+export type Time = Date | ExactTime | number;
+
+/** @internal */
+export const NANOS_PER_MILLI = 1_000_000n;
+
+const KINDS_OF_TIME =
+  "a valid Date, a Temporal.Instant, a Temporal.ZonedDateTime or a number of milliseconds";
 
 /** A smaller number is an index, as from lodash's `times`, and no time on the first day of 1970. */
 const INDEXES = 86_400_000;
@@ -18,13 +29,13 @@ export function givenTime(first: unknown, second: unknown): Time | undefined {
   if (isIndex(first)) {
     return undefined;
   }
-  if (typeof first === "number" || isDate(first)) {
+  if (typeof first === "number" || isDate(first) || isTemporal(first)) {
     return first;
   }
 
   if (looksLikeTime(first)) {
     throw invalid(
-      "the time must be a Date or a number of milliseconds; for the present time, pass no argument",
+      `pass the time itself, as ${KINDS_OF_TIME}; for the present time, pass no argument`,
     );
   }
   return Object(first).msecs;
@@ -42,12 +53,23 @@ export function refuseBytes(options: unknown, buffer: unknown): void {
   }
 }
 
-/** @internal */
-export function milliseconds(time: Date): number {
-  if (!isDate(time) || Number.isNaN(time.getTime())) {
-    throw invalid("the time must be a valid Date");
+/** @internal Returns nanoseconds since 1970. Every call that takes a time reads it here. */
+export function nanoseconds(time: Time): bigint {
+  // Temporal's other types have no time zone, and so no such property.
+  if (isTemporal(time) && typeof time.epochNanoseconds === "bigint") {
+    return time.epochNanoseconds;
   }
-  return time.getTime();
+
+  const date = typeof time === "number" ? new Date(time) : time;
+  if (!isDate(date) || Number.isNaN(date.getTime())) {
+    throw invalid(`the time must be ${KINDS_OF_TIME}`);
+  }
+  return BigInt(date.getTime()) * NANOS_PER_MILLI;
+}
+
+/** Recognises the values of a polyfill too. */
+function isTemporal(value: unknown): value is ExactTime {
+  return Object.prototype.toString.call(value).startsWith("[object Temporal.");
 }
 
 function isIndex(value: unknown): boolean {
@@ -60,8 +82,10 @@ function looksLikeTime(value: unknown): boolean {
   }
 
   const object = Object(value);
-  // A row may have a timestamp too, but then has other keys.
-  const isOption = "timestamp" in object && Object.keys(object).join() === "timestamp";
-  // Temporal has the first. Day.js, Luxon and Moment have the second.
+  // A row may have a time too, but then has other keys.
+  const isOption = ["time", "timestamp"].some(
+    (key) => key in object && Object.keys(object).join() === key,
+  );
+  // The value of a date from Day.js, Luxon or Moment is a number.
   return isOption || "epochMilliseconds" in object || typeof object.valueOf?.() === "number";
 }

@@ -17,12 +17,15 @@ export function isValid(id: unknown, scheme?: unknown): boolean {
 
 /** Returns an id's timestamp. You can omit `scheme` for UUIDs, ULIDs and TypeIDs. */
 export function timeOf(id: string | bigint, scheme?: string): Date {
-  const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
-  const found = named(withoutIndex(scheme) ?? schemeOf(plain)).inspect(plain);
-  if (found.time === null) {
-    throw invalid(`an id of ${found.scheme} has no time`);
+  const name = withoutIndex(scheme);
+  if (name === undefined) {
+    if (typeof id !== "string") {
+      throw invalid('only a string shows its scheme; pass the scheme too, such as "snowflake"');
+    }
+    return new Date(native().timeOfText(id));
   }
-  return found.time;
+  const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
+  return named(name).timeOf(plain);
 }
 
 /** Returns an id as big-endian bytes. You can omit `scheme` for UUIDs and ULIDs. */

@@ -13,7 +13,7 @@ const base = process.env.IDGEN_TEST_PLATFORM_PROJECT;
 const app = join(base, "app.mjs");
 writeFileSync(app, 'import { uuid7 } from "idgen"; console.log(uuid7());');
 
-const printed = (file) => execFileSync("node", [file], { encoding: "utf8", stdio: "pipe" });
+const printed = (...words) => execFileSync("node", words, { encoding: "utf8", stdio: "pipe" });
 
 test("the files that a tracer finds are enough", async () => {
   const copy = newFolder();
@@ -35,4 +35,10 @@ test("a bundle names the remedy, and works with the library beside it", () => {
   const library = join(base, "node_modules", `idgen-rs-${machine}`, "idgen.node");
   cpSync(library, join(folder, `idgen.${machine}.node`));
   assert.equal(printed(outfile).length, 37);
+});
+
+test("under the permission model, the error names the flag that helps", () => {
+  const flags = ["--permission", `--allow-fs-read=${base}`];
+  assert.throws(() => printed(...flags, app), /Error: this process may not .* --allow-addons/);
+  assert.equal(printed(...flags, "--allow-addons", app).length, 37);
 });

@@ -2,7 +2,15 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { type ErrorKind, errorKind, type IdgenError, Ids, isIdgenError, Scheme } from "idgen";
+import {
+  type ErrorKind,
+  errorKind,
+  type IdgenError,
+  Ids,
+  isIdgenError,
+  Scheme,
+  shared,
+} from "idgen";
 import { timeOf } from "idgen/web";
 
 test("the option bigint decides the type, and await using closes", async () => {
@@ -16,6 +24,18 @@ test("the option bigint decides the type, and await using closes", async () => {
     assert.equal(wrong, text);
     kept = ids;
   }
+  assert.throws(kept.generate, { code: "ERR_IDGEN_CLOSED" });
+});
+
+test("await using leaves a shared handle open, and close does not", async () => {
+  const kept = await shared("ulid");
+  {
+    await using ids = await shared("ulid");
+    assert.equal(ids, kept);
+  }
+  assert.ok(kept.generate());
+
+  await kept.close();
   assert.throws(kept.generate, { code: "ERR_IDGEN_CLOSED" });
 });
 

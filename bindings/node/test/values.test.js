@@ -51,14 +51,74 @@ test("each time of a list gets its own id", () => {
 });
 
 test("a time in another form is refused, but a row with a timestamp is no time", () => {
-  const others = ["2020-01-01", 5n, { timestamp: 5 }, { epochMilliseconds: 5 }, Object(5)];
+  const others = [
+    "2020-01-01",
+    5n,
+    { time },
+    { timestamp: 5 },
+    { epochMilliseconds: 5 },
+    Object(5),
+  ];
   for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
     for (const other of others) {
       assert.throws(() => make(other), code("INVALID"));
       assert.throws(() => [other].map(make), code("INVALID"));
     }
     assert.ok(timeOf(make({ timestamp: time, item: "pen" })) > time);
+    assert.ok(timeOf(make({ time, item: "pen" })) > time);
   }
+});
+
+test("every call reads the same kinds of time", () => {
+  const instant = Temporal.Instant.fromEpochMilliseconds(time.getTime());
+  const zoned = instant.toZonedDateTimeISO("Asia/Tokyo");
+  const ulids = idgen.Scheme.of("ulid");
+  const range = ulids.between(new Date(0), time);
+
+  for (const given of [time.getTime(), instant, zoned]) {
+    for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
+      assert.deepEqual([make(given), make({ msecs: given })].map(timeOf), [time, time]);
+    }
+    assert.deepEqual(timeOf(ulids.at(given)), time);
+    assert.deepEqual(ulids.between(0, given), range);
+  }
+  for (const make of [uuid7, web.uuid7, (from) => ulids.between(from, time)]) {
+    assert.throws(() => make(zoned.toPlainDateTime()), code("INVALID"));
+  }
+});
+
+test("a range keeps the nanoseconds of an instant", () => {
+  const from = Temporal.Instant.fromEpochNanoseconds(1_645_557_742_000_000_007n);
+  const { first, last } = idgen.Scheme.of("nano128", { bigint: true }).between(
+    from,
+    from.add({ nanoseconds: 1 }),
+  );
+  assert.deepEqual([first >> 64n, last >> 64n], [from.epochNanoseconds, from.epochNanoseconds]);
+});
+
+test("the least and the greatest UUID have no time", () => {
+  for (const id of [
+    "00000000-0000-0000-0000-000000000000",
+    "ffffffff-ffff-ffff-ffff-ffffffffffff",
+  ]) {
+    assert.throws(() => timeOf(id), /has no time/);
+    assert.throws(() => web.timeOf(id), /has no time/);
+  }
+});
+
+test("a string without UTF-8 is refused, and bytes are hashed as they are", async () => {
+  assert.throws(() => idgen.uuidOfName("dns", "tea\ud83c"), /unpaired surrogate/);
+  await assert.rejects(
+    idgen.Ids.open("snowflake", { store: `${newFolder()}/tea\ud83c` }),
+    /unpaired surrogate/,
+  );
+  assert.equal(isValid("tea\ud83c", "ulid"), false);
+
+  assert.equal(idgen.uuidOfName("dns", "tea🍵"), idgen.uuidOfName("dns", Buffer.from("tea🍵")));
+  assert.notEqual(
+    idgen.uuidOfName("dns", Uint8Array.of(0xfe)),
+    idgen.uuidOfName("dns", Uint8Array.of(0xff)),
+  );
 });
 
 test("a buffer is refused", () => {

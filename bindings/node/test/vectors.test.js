@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import test from "node:test";
-import { Ids, Scheme, uuidOfName } from "idgen";
+import idgen, { Ids, PublicIds, parseTypeid, Scheme, typeid, uuidOfName } from "idgen";
 import { code } from "./support.js";
 
 const vectors = JSON.parse(readFileSync(process.env.IDGEN_TEST_VECTORS, "utf8"));
@@ -34,6 +35,9 @@ each("inspect", ({ scheme, text, number, unix_ms, node, sequence, fields }) => {
     { scheme, text, time, node, sequence, fields },
   );
   assert.deepEqual(Scheme.of(scheme).inspect(BigInt(number)), found);
+  if (time !== null) {
+    assert.deepEqual(Scheme.of(scheme).timeOf(text), time);
+  }
 });
 
 each("forms", ({ scheme, number, form, text }) => {
@@ -52,4 +56,48 @@ each("names", ({ version, namespace, name, text }) => {
 
 each("invalid", ({ scheme, text }) => {
   assert.throws(() => Scheme.of(scheme).parse(text), code("INVALID"));
+  assert.equal(Scheme.of(scheme).isValid(text), false);
+});
+
+each("bytes", ({ scheme, number, hex }) => {
+  const numbers = Scheme.of(scheme, { bigint: true });
+  assert.equal(numbers.toBytes(BigInt(number)).toHex(), hex);
+  assert.equal(numbers.fromBytes(Uint8Array.fromHex(hex)), BigInt(number));
+});
+
+each("prefixed", ({ scheme, prefix, number, text }) => {
+  const numbers = Scheme.of(scheme, { bigint: true });
+  assert.equal(numbers.formatPrefixed(prefix, BigInt(number)), text);
+  assert.equal(numbers.parsePrefixed(text, prefix), BigInt(number));
+  assert.equal(Scheme.of(scheme).parsePrefixed(text, prefix), numbers.format(BigInt(number)));
+});
+
+each("invalid_prefixed", ({ scheme, prefix, text }) => {
+  assert.throws(() => Scheme.of(scheme).parsePrefixed(text, prefix), code("INVALID"));
+});
+
+each("typeids", ({ prefix, uuid, text }) => {
+  assert.equal(typeid(prefix, uuid), text);
+  assert.deepEqual(parseTypeid(text), { prefix, uuid });
+});
+
+each("invalid_public", ({ keys, prefix, scheme, text }) => {
+  assert.throws(() => new PublicIds(prefix, { scheme, keys }).decode(text), code("INVALID"));
+});
+
+test("the package has each listed call", () => {
+  const list = join(process.env.IDGEN_TEST_VECTORS, "../calls.json");
+  const { calls } = JSON.parse(readFileSync(list, "utf8"));
+  const names = Object.values(calls).flatMap(({ node }) => (node.missing ? [] : node));
+  assert.ok(names.length > 0);
+
+  // `generate` is a property of each handle.
+  const instances = { Ids: Ids.forTest("ulid", 0) };
+  for (const name of names) {
+    const [owner, method] = name.split(".");
+    const exported = idgen[owner];
+    const instance = instances[owner] ?? exported?.prototype;
+    const found = method === undefined ? exported : (exported?.[method] ?? instance?.[method]);
+    assert.equal(typeof found, "function", name);
+  }
 });

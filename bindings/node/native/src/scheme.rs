@@ -1,9 +1,10 @@
 //! Parses, formats and inspects ids.
 
+use std::borrow::Cow;
 use std::rc::Rc;
 
 use idgen_binding::{Error, Form, Ids, Scheme, form};
-use napi::bindgen_prelude::BigInt;
+use napi::bindgen_prelude::{BigInt, Either};
 use napi_derive::napi;
 
 use crate::slot::Slot;
@@ -27,7 +28,7 @@ pub struct Inspection {
     pub scheme: String,
     pub text: String,
     /// Milliseconds since 1970.
-    pub time: Option<i64>,
+    pub time: Option<f64>,
     pub node: Option<u128>,
     pub sequence: Option<u128>,
     pub fields: Vec<(String, u128)>,
@@ -63,6 +64,12 @@ pub fn parse_typeid(text: String, prefix: Option<String>) -> napi::Result<(Strin
     Ok((prefix.into(), Id::Text(Form::Uuid.encode(uuid))))
 }
 
+/// Returns the time of a UUID, ULID or TypeID, in milliseconds since 1970.
+#[napi]
+pub fn time_of_text(text: String) -> napi::Result<f64, Code> {
+    throwing(|| idgen_binding::time_of_text(&text).map(millis))
+}
+
 #[napi]
 impl NativeScheme {
     #[napi]
@@ -86,12 +93,41 @@ impl NativeScheme {
     }
 
     #[napi]
+    pub fn format_prefixed(&self, prefix: String, id: BigInt) -> napi::Result<String, Code> {
+        throwing(|| Ok(self.now()?.format_prefixed(&prefix, unsigned("the id", &id)?)?.to_string()))
+    }
+
+    #[napi]
+    pub fn parse_prefixed(&self, text: String, prefix: String) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.parse_prefixed(&text, Some(&prefix)).map(Id::Number))
+    }
+
+    #[napi]
+    pub fn is_valid(&self, id: Either<String, BigInt>) -> napi::Result<bool, Code> {
+        throwing(|| {
+            let scheme = self.now()?;
+            Ok(match id {
+                Either::A(text) => scheme.is_text_valid(&text),
+                Either::B(number) => {
+                    unsigned("the id", &number).is_ok_and(|id| scheme.is_valid(id))
+                }
+            })
+        })
+    }
+
+    /// Returns milliseconds since 1970.
+    #[napi]
+    pub fn time(&self, id: BigInt) -> napi::Result<f64, Code> {
+        throwing(|| self.now()?.time(unsigned("the id", &id)?).map(millis))
+    }
+
+    #[napi]
     pub fn inspect(&self, id: BigInt) -> napi::Result<Inspection, Code> {
         let found = throwing(|| self.now()?.inspect(unsigned("the id", &id)?))?;
         Ok(Inspection {
             scheme: found.scheme,
             text: found.text,
-            time: found.time.and_then(|time| time.div_euclid(NANOS_PER_MILLI).try_into().ok()),
+            time: found.time.map(millis),
             node: found.node.map(u128::from),
             sequence: found.sequence.map(u128::from),
             fields: found.fields.into_iter().map(|(name, value)| (name, value.into())).collect(),
@@ -108,9 +144,10 @@ impl NativeScheme {
         throwing(|| self.now()?.read_bytes(bytes).map(Id::Number))
     }
 
+    /// The time is in nanoseconds since 1970.
     #[napi]
-    pub fn at(&self, millis: i64) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.at(i128::from(millis) * NANOS_PER_MILLI).map(Id::Number))
+    pub fn at(&self, time: BigInt) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.at(nanos(&time)?).map(Id::Number))
     }
 
     #[napi]
@@ -118,11 +155,13 @@ impl NativeScheme {
         throwing(|| self.now()?.shard_of_key(key).map(u128::from))
     }
 
-    /// The times are milliseconds since 1970.
+    /// The times are nanoseconds since 1970.
     #[napi]
-    pub fn between(&self, from: i64, to: i64) -> napi::Result<Option<(u128, u128)>, Code> {
-        let [from, to] = [from, to].map(|millis| i128::from(millis) * NANOS_PER_MILLI);
-        throwing(|| Ok(self.now()?.between(from, to)?.map(|range| range.into_inner())))
+    pub fn between(&self, from: BigInt, to: BigInt) -> napi::Result<Option<(u128, u128)>, Code> {
+        throwing(|| {
+            let range = self.now()?.between(nanos(&from)?, nanos(&to)?)?;
+            Ok(range.map(|range| range.into_inner()))
+        })
     }
 }
 
@@ -131,14 +170,24 @@ impl NativeScheme {
         Self { source: SchemeOrigin::Handle(handle) }
     }
 
-    fn now(&self) -> Result<Scheme, Error> {
+    fn now(&self) -> Result<Cow<'_, Scheme>, Error> {
         match &self.source {
-            SchemeOrigin::Fixed(scheme) => Ok(**scheme),
-            SchemeOrigin::Handle(slot) => Ok(slot.get()?.scheme()),
+            SchemeOrigin::Fixed(scheme) => Ok(Cow::Borrowed(scheme)),
+            SchemeOrigin::Handle(slot) => Ok(Cow::Owned(slot.get()?.scheme())),
         }
     }
 }
 
 fn named(name: Option<String>) -> Result<Option<Form>, Error> {
     name.as_deref().map(form).transpose()
+}
+
+fn nanos(time: &BigInt) -> Result<i128, Error> {
+    let (nanos, is_exact) = time.get_i128();
+    if is_exact { Ok(nanos) } else { Err(Error::invalid("the time is out of range")) }
+}
+
+/// Rounds a time down to milliseconds. The result is exact for every time that a `Date` can hold.
+fn millis(nanos: i128) -> f64 {
+    nanos.div_euclid(NANOS_PER_MILLI) as f64
 }

@@ -1,8 +1,8 @@
-// Makes UUIDs and ULIDs as the native generators do: 48 bits of time, a counter of 20 bits, and random
-// bits. This is method 1 of RFC 9562, section 6.2.
+// Makes UUIDs and ULIDs from 48 bits of time, a counter of 20 bits, and random bits. This is method 1 of
+// RFC 9562, section 6.2.
 
 import { invalid } from "../arguments.js";
-import { givenTime, milliseconds, refuseBytes, type Time } from "../time.js";
+import { givenTime, NANOS_PER_MILLI, nanoseconds, refuseBytes, type Time } from "../time.js";
 import { base32, numberOf, uuid } from "./forms.js";
 
 declare const crypto: { getRandomValues(bytes: Uint8Array): Uint8Array } | undefined;
@@ -70,11 +70,12 @@ function join(high: bigint, low: bigint, bits: number): bigint {
 }
 
 function checked(time: Time): bigint {
-  const millis = typeof time === "number" ? Math.trunc(time) : milliseconds(time);
-  if (!(millis >= 0 && millis < 2 ** 48)) {
+  const nanos = nanoseconds(time);
+  const millis = nanos / NANOS_PER_MILLI;
+  if (nanos < 0n || millis >= 1n << 48n) {
     throw invalid(`the time must be between the years 1970 and 10889, but is ${millis} ms`);
   }
-  return BigInt(millis);
+  return millis;
 }
 
 /** 128 bits. None are kept for later, because edge platforms start many instances from one snapshot. */

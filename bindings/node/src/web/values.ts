@@ -1,7 +1,7 @@
 // Reads and validates single ids.
 
 import { invalid, isUint8Array, optional, text } from "../arguments.js";
-import { isUuid, schemeOf, withoutIndex } from "../shapes.js";
+import { isUuid, schemeOf, uuidVersion, withoutIndex } from "../shapes.js";
 import * as forms from "./forms.js";
 import { uuid7 } from "./random.js";
 import { named, read } from "./schemes.js";
@@ -24,7 +24,12 @@ export function isValid(id: unknown, scheme?: unknown): boolean {
 /** Returns an id's timestamp. You can omit `scheme` for UUIDs, ULIDs and TypeIDs. */
 export function timeOf(id: string | bigint, scheme?: string): Date {
   const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
-  const name = withoutIndex(scheme) ?? schemeOf(plain);
+  const given = withoutIndex(scheme);
+  if (given === undefined && isUuid(plain) && ![1, 6, 7].includes(uuidVersion(String(plain)))) {
+    throw invalid(`the UUID ${plain} has no time; only versions 1, 6 and 7 have one`);
+  }
+
+  const name = given ?? schemeOf(plain);
   const { time } = named(name);
   if (time === undefined) {
     throw invalid(`an id of ${name} has no time`);

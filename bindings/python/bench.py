@@ -39,6 +39,7 @@ NAMES = {
     "sonyflake": sonyflake_turbo.SonyFlake(*range(4096)),
     "their_uuid7": uuid_utils.compat.uuid7,
     "their_uuid4": uuid_utils.compat.uuid4,
+    "standard_uuid7": uuid.uuid7,
     "their_own_uuid7": uuid_utils.uuid7,
     # The function's ids have no order within a millisecond. The generator's do, but it serves one thread at a time.
     "unordered_uuid7": fastuuidv7.uuid7_str,
@@ -49,6 +50,7 @@ NAMES = {
 CASES = [
     ("64 bits as `int`", "ids.generate()", "sonyflake-turbo", "next(sonyflake)", int),
     ("v7 as `uuid.UUID`", "uuid7()", "uuid-utils", "their_uuid7()", uuid.UUID),
+    ("v7 as `uuid.UUID`", "uuid7()", "the standard library", "standard_uuid7()", uuid.UUID),
     ("v4 as `uuid.UUID`", "uuid4()", "uuid-utils", "their_uuid4()", uuid.UUID),
     ("v7 as `str`", "v7_texts.generate()", "uuid-utils", "str(their_own_uuid7())", str),
     ("v7 as `str`", "v7_texts.generate()", "fastuuidv7, unordered", "unordered_uuid7()", str),

@@ -36,11 +36,11 @@ first_block() {
 
 # ---- Python --------------------------------------------------------------------------
 
-# build_wheel [PYTHON]: builds the wheel in $scratch, and sets `wheel` to its path.
+# Builds the wheel in $scratch, and sets `wheel` to its path.
 build_wheel() {
     need_python
-    (($#)) || share_native_libraries
-    wheel=$(run bindings/python/package "$scratch" "$@")
+    share_native_libraries
+    wheel=$(run bindings/python/package "$scratch")
 }
 
 # Puts an environment with the wheel, the frameworks, the linters and the peers first in PATH.
@@ -91,15 +91,15 @@ python_benchmark() {
     run python bindings/python/bench.py
 }
 
-# The same tests, without the frameworks. Free-threaded Python needs a wheel of its own.
+# The same wheel and the same tests on free-threaded Python, without the frameworks.
 step_nogil() {
     local programs wheel
     need_debian redis-tools redis-check-rdb
+    build_wheel
     from_conda 'python=3.15.*=*_cp315t'
-    build_wheel "$programs/python"
     new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
     PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
-        bindings/python/tests/test_{vectors,ids,exit,processes}.py
+        bindings/python/tests/test_{vectors,values,ids,exit,processes}.py
 }
 
 # PyInstaller needs a shared libpython. Debian 14 has one for Python 3.15, and conda-forge has none.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use idgen_binding::{self as shared, Options, Pending, batch_size};
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
-use pyo3::types::{PyList, PyTuple};
+use pyo3::types::{PyDelta, PyList, PyTuple};
 
 use crate::call::{Reduced, Result, coroutine, helper, invalid, wait};
 use crate::derived::Derived;
@@ -20,11 +20,12 @@ type Any<'py> = Bound<'py, PyAny>;
 ///
 /// - `scheme`: a name such as "snowflake", or the path of a configuration file.
 /// - `store`: a server address or a folder, from which the node id is leased. The default is
-///   IDGEN_STORE, or else the local state folder. Several machines or containers must share a
-///   store.
+///   IDGEN_STORE. "this-machine" is the local state folder. Several machines or containers must
+///   share a store.
 /// - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
 /// - `node`: lease exactly this node id, instead of any free one.
-/// - `max_wait`: how many seconds a call may wait for an id. The default is 1.
+/// - `max_wait`: how long a call may wait for an id, in seconds or as a `timedelta`. The default is
+///   1 s.
 /// - `spread`: distribute `id % n` evenly even at low rates, for sharding.
 /// - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
 /// - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
@@ -35,6 +36,8 @@ pub(crate) struct Ids {
     pub(crate) id_type: IdType,
     options: Options,
     source: HandleOrigin,
+    /// Whether `shared` has opened this handle for the whole process, so that `with` leaves it open.
+    is_shared: bool,
     /// `None` unless `with_field` has made this handle. It must be dropped after `ids`.
     derived: Option<Derived>,
 }
@@ -51,7 +54,7 @@ fn options(
     scheme: PathBuf,
     store: Option<&Any<'_>>,
     node: Option<i128>,
-    max_wait: Option<f64>,
+    max_wait: Option<&Any<'_>>,
     spread: bool,
 ) -> Result<Options> {
     let node = node.map(|node| {
@@ -61,21 +64,25 @@ fn options(
             ))
         })
     });
-    let max_wait = max_wait.map(|seconds| {
-        let wrong =
-            |_| invalid(format_args!("max_wait is {seconds}; it must be 0 or more seconds"));
-        Duration::try_from_secs_f64(seconds).map_err(wrong)
-    });
     let scheme = path_text(scheme)?;
     let store = store_text(store)?;
 
     Ok(Options {
         store,
         node: node.transpose()?,
-        max_wait: max_wait.transpose()?,
+        max_wait: max_wait.map(read_max_wait).transpose()?,
         spread,
         ..Options::of(scheme)
     })
+}
+
+fn read_max_wait(wait: &Any<'_>) -> Result<Duration> {
+    let seconds: f64 = match wait.is_instance_of::<PyDelta>() {
+        true => wait.call_method0("total_seconds")?.extract()?,
+        false => wait.extract()?,
+    };
+    Duration::try_from_secs_f64(seconds)
+        .map_err(|_| invalid(format_args!("max_wait is {seconds}; it must be 0 or more seconds")))
 }
 
 impl Ids {
@@ -86,7 +93,18 @@ impl Ids {
         source: HandleOrigin,
     ) -> Self {
         let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
-        Self { ids, id_type, options, source, derived: None }
+        Self { ids, id_type, options, source, is_shared: false, derived: None }
+    }
+
+    fn open(
+        py: Python<'_>,
+        options: Options,
+        id_type: Option<IdType>,
+        source: HandleOrigin,
+    ) -> Result<Self> {
+        let ids = wait(py, shared::Ids::open(options.clone()).within(process::prepare(py)?))?;
+        process::flush_log(py);
+        Ok(Self::of(ids, id_type, options, source))
     }
 
     fn check_can_travel(&self) -> Result<()> {
@@ -130,7 +148,7 @@ impl Ids {
         store: Option<&Any<'_>>,
         id_type: Option<&Any<'_>>,
         node: Option<i128>,
-        max_wait: Option<f64>,
+        max_wait: Option<&Any<'_>>,
         spread: bool,
         reserve: bool,
         block_bits: u32,
@@ -138,11 +156,7 @@ impl Ids {
     ) -> Result<Self> {
         let options = options(scheme, store, node, max_wait, spread)?;
         let options = Options { declines_reserve: !reserve, block_bits, ..options };
-        let id_type = IdType::of(id_type)?;
-        let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
-        let ids = wait(py, opening)?;
-        process::flush_log(py);
-        Ok(Self::of(ids, id_type, options, HandleOrigin::Opened { pickle_password }))
+        Self::open(py, options, IdType::of(id_type)?, HandleOrigin::Opened { pickle_password })
     }
 
     /// Opens a handle like `Ids(...)`, without blocking the event loop.
@@ -155,7 +169,7 @@ impl Ids {
         store: Option<&Any<'_>>,
         id_type: Option<&Any<'_>>,
         node: Option<i128>,
-        max_wait: Option<f64>,
+        max_wait: Option<&Any<'_>>,
         spread: bool,
         reserve: bool,
         block_bits: u32,
@@ -206,7 +220,7 @@ impl Ids {
     /// You do not need to close it: it is closed together with the original handle.
     fn with_field(this: Bound<'_, Self>, name: &str, value: &Any<'_>) -> Result<Self> {
         let value = value::of_field(name, value)?;
-        let Self { ids, id_type, options, source, derived } = this.get();
+        let Self { ids, id_type, options, source, derived, .. } = this.get();
         let mut made =
             Self::of(ids.with_field(name, value)?, Some(*id_type), options.clone(), *source);
         made.derived = Some(match derived {
@@ -357,7 +371,7 @@ impl Ids {
 
     #[pyo3(signature = (*_exception))]
     fn __exit__(&self, py: Python<'_>, _exception: &Bound<'_, PyTuple>) -> Result<()> {
-        self.close(py)
+        if self.is_shared { Ok(()) } else { self.close(py) }
     }
 
     fn __aenter__(this: Bound<'_, Self>) -> PyResult<Any<'_>> {
@@ -369,6 +383,9 @@ impl Ids {
         this: &Bound<'py, Self>,
         _exception: &Bound<'_, PyTuple>,
     ) -> Result<Any<'py>> {
+        if this.get().is_shared {
+            return Ok(helper(this.py(), "ready")?.call1((this.py().None(),))?);
+        }
         Self::aclose(this)
     }
 
@@ -407,20 +424,28 @@ impl Ids {
         Ok((py.import("idgen._shared")?.getattr("load_ids")?, arguments.into_pyobject(py)?))
     }
 
+    /// Opens the handle that `shared` returns.
+    #[staticmethod]
+    fn _open_shared(py: Python<'_>, scheme: PathBuf) -> Result<Self> {
+        let options = Options::of(path_text(scheme)?);
+        let mut ids =
+            Self::open(py, options, None, HandleOrigin::Opened { pickle_password: false })?;
+        ids.is_shared = true;
+        Ok(ids)
+    }
+
     /// Opens the lease for a pickle.
     #[staticmethod]
     fn _open_copy(
         py: Python<'_>,
         scheme: PathBuf,
         origin: Option<String>,
-        settings: (Option<i128>, Option<f64>, bool, bool, u32),
+        settings: (Option<i128>, Option<Any<'_>>, bool, bool, u32),
     ) -> Result<Self> {
         let (node, max_wait, spread, reserve, block_bits) = settings;
-        let options = options(scheme, None, node, max_wait, spread)?;
+        let options = options(scheme, None, node, max_wait.as_ref(), spread)?;
         let options = Options { declines_reserve: !reserve, block_bits, origin, ..options };
-        let ids = wait(py, shared::Ids::open(options.clone()).within(process::prepare(py)?))?;
-        process::flush_log(py);
-        Ok(Self::of(ids, None, options, HandleOrigin::Pickle))
+        Self::open(py, options, None, HandleOrigin::Pickle)
     }
 
     /// Returns another handle on this lease, or None if all of them were closed.

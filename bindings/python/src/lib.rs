@@ -31,8 +31,10 @@ fn uuid_of_name<'py>(
     name: &Bound<'py, PyAny>,
     version: u32,
 ) -> Result<Bound<'py, PyAny>> {
-    let bytes = name.extract::<&[u8]>().or_else(|_| name.extract::<&str>().map(str::as_bytes))?;
-    let id = idgen_binding::uuid_of_name(version, namespace.str()?.to_str()?, bytes)?;
+    let namespace = namespace.str()?;
+    let namespace = namespace.to_str()?;
+    let hash = |name: &[u8]| idgen_binding::uuid_of_name(version, namespace, name);
+    let id = value::hashing("the name", name, hash)?;
     Ok(value::IdType::Uuid.make(name.py(), id, || idgen_binding::Form::Uuid.encode(id))?)
 }
 
@@ -44,6 +46,11 @@ fn write_typeid(prefix: &str, uuid: u128) -> Result<String> {
 #[pyfunction]
 fn read_typeid<'a>(text: &'a str, prefix: Option<&str>) -> Result<(&'a str, u128)> {
     Ok(idgen_binding::parse_typeid(text, prefix)?)
+}
+
+#[pyfunction]
+fn time_of_text<'py>(py: Python<'py>, text: &str) -> Result<Bound<'py, PyAny>> {
+    value::datetime(py, idgen_binding::time_of_text(text)?)
 }
 
 #[pymodule(gil_used = false)]
@@ -67,5 +74,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(process::after_restore, module)?)?;
     module.add_function(wrap_pyfunction!(read_typeid, module)?)?;
     module.add_function(wrap_pyfunction!(write_typeid, module)?)?;
+    module.add_function(wrap_pyfunction!(time_of_text, module)?)?;
     fast::add_to(module)
 }

@@ -2,10 +2,8 @@
 
 use std::path::PathBuf;
 
-use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
-use pyo3::pybacked::PyBackedBytes;
-use pyo3::types::PyString;
+use pyo3::types::{PyBytes, PyString};
 
 use crate::call::{Result, helper, invalid};
 use crate::value::{self, IdType};
@@ -101,6 +99,21 @@ impl Scheme {
         Ok(self.scheme.format(value::read(id, &self.scheme)?, form)?.to_string())
     }
 
+    /// Formats an id as `idgen generate --prefix` does, such as "order_1asd13xh1f800".
+    fn format_prefixed(&self, prefix: &str, id: &Id<'_>) -> Result<String> {
+        Ok(self.scheme.format_prefixed(prefix, value::read(id, &self.scheme)?)?.to_string())
+    }
+
+    /// Parses the result of `format_prefixed`. Any other prefix raises InvalidError.
+    fn parse_prefixed<'py>(&self, py: Python<'py>, text: &str, prefix: &str) -> Result<Id<'py>> {
+        self.make(py, self.scheme.parse_prefixed(text, Some(prefix))?)
+    }
+
+    /// Returns an id's timestamp, in UTC.
+    fn time_of<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
+        value::datetime(id.py(), self.scheme.time(value::read(id, &self.scheme)?)?)
+    }
+
     /// Decodes an id into its timestamp, node id, sequence number and other fields.
     pub(crate) fn inspect<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
         let number = value::read(id, &self.scheme)?;
@@ -133,25 +146,20 @@ impl Scheme {
     /// Hashes a key to a shard. The result is the same in every language. A str is encoded as
     /// UTF-8.
     pub(crate) fn shard_of_key(&self, key: &Bound<'_, PyAny>) -> Result<u64> {
-        if let Ok(text) = key.cast::<PyString>() {
-            return Ok(self.scheme.shard_of_key(text.to_cow()?.as_bytes())?);
-        }
-        let bytes = key.extract::<PyBackedBytes>().map_err(|_| {
-            PyTypeError::new_err(
-                "the key must be a str or bytes; for a number, pass number.to_bytes(8, 'big')",
-            )
-        })?;
-        Ok(self.scheme.shard_of_key(&bytes)?)
+        value::hashing("the key", key, |key| self.scheme.shard_of_key(key))
     }
 
     /// Returns whether the value is an id of this scheme.
     fn is_valid(&self, id: &Id<'_>) -> bool {
-        self.format(id, None).is_ok()
+        match id.cast::<PyString>() {
+            Ok(text) => text.to_str().is_ok_and(|text| self.scheme.is_text_valid(text)),
+            Err(_) => value::read(id, &self.scheme).is_ok_and(|id| self.scheme.is_valid(id)),
+        }
     }
 
     /// Returns the id as 8 or 16 big-endian bytes.
-    fn to_bytes(&self, id: &Id<'_>) -> Result<Vec<u8>> {
-        Ok(self.scheme.to_bytes(value::read(id, &self.scheme)?)?.to_vec())
+    fn to_bytes<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyBytes>> {
+        Ok(PyBytes::new(id.py(), &self.scheme.to_bytes(value::read(id, &self.scheme)?)?))
     }
 
     /// Converts the result of `to_bytes` back to an id.

@@ -108,6 +108,11 @@ impl Sequence {
         self.run(py, 1).map(|run| run.first)
     }
 
+    // There is no `__iter__`. Libraries such as Dask would read an iterator to its end.
+    fn __next__(&self, py: Python<'_>) -> Result<u64> {
+        self.next(py)
+    }
+
     /// Returns the next number, without blocking the event loop.
     fn next_async<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
         coroutine(py, self.taking(1), |py, run| run.first.into_py_any(py))

@@ -4,10 +4,11 @@ use idgen_binding::{Form, Scheme, TextBuf};
 use pyo3::exceptions::{PyOverflowError, PyRuntimeError, PyTypeError};
 use pyo3::ffi;
 use pyo3::prelude::*;
+use pyo3::pybacked::PyBackedBytes;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBool, PyInt, PyString, PyType};
 
-use crate::call::{Result, invalid};
+use crate::call::{Result, helper, invalid};
 
 /// The Python type of the ids that a handle or a scheme returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -99,6 +100,30 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     number
         .extract()
         .map_err(|_| invalid("expected an id that is not negative and has at most 128 bits"))
+}
+
+/// Passes the bytes of a name or a key to `hash`. A string with an unpaired surrogate has no UTF-8,
+/// and raises `UnicodeEncodeError`.
+pub(crate) fn hashing<T>(
+    what: &str,
+    value: &Bound<'_, PyAny>,
+    hash: impl FnOnce(&[u8]) -> std::result::Result<T, idgen_binding::Error>,
+) -> Result<T> {
+    if let Ok(text) = value.cast::<PyString>() {
+        return Ok(hash(text.to_str()?.as_bytes())?);
+    }
+
+    let bytes = value.extract::<PyBackedBytes>().map_err(|_| {
+        PyTypeError::new_err(format!(
+            "{what} must be a str or bytes; for a number, pass number.to_bytes(8, 'big')"
+        ))
+    })?;
+    Ok(hash(&bytes)?)
+}
+
+/// Converts nanoseconds since 1970 to a `datetime` in UTC.
+pub(crate) fn datetime(py: Python<'_>, nanos: i128) -> Result<Bound<'_, PyAny>> {
+    Ok(helper(py, "datetime_of")?.call1((nanos,))?)
 }
 
 /// Reads the value for a data field.

@@ -55,6 +55,7 @@ OWN_ARGUMENTS: dict[str, dict[str, Any]] = {
     "Sequence.__new__": {"store": FOLDER, "create_at": 1},
     "Sequence.open_async": {"store": FOLDER, "create_at": 1},
     "PublicIds.decode": {"text": idgen.PublicIds("order", keys=KEYS).encode(ID)},
+    "Scheme.parse_prefixed": {"text": idgen.Scheme("snowflake").format_prefixed("order", ID)},
     "parse_typeid": {"text": idgen.typeid("order")},
     "time_of": {"id": idgen.uuid7()},
 }

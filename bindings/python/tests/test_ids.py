@@ -1,6 +1,7 @@
 """Handles in one process."""
 
 import array
+import ast
 import asyncio
 import copy
 import doctest
@@ -10,8 +11,10 @@ import sys
 import sysconfig
 import time
 import uuid
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import idgen
 import pytest
@@ -221,3 +224,54 @@ def test_without_a_store_only_ids_without_a_node_id_work(monkeypatch, tmp_path):
     monkeypatch.setenv("IDGEN_NODE", "7")
     with pytest.raises(idgen.InvalidError, match="IDGEN_STORE is not set"):
         idgen.Sequence("orders", create_at=1)
+
+
+# These ids are random, or begin with the lowest bits of the time. Baidu's layout has ended.
+UNORDERED = {"baidu", "uuid-v1", "uuid-v3", "uuid-v4", "uuid-v5", "uuid-v8"}
+
+
+@pytest.mark.parametrize("scheme", sorted(set(idgen.Scheme.names()) - UNORDERED))
+def test_ids_sort_in_their_order_of_generation(scheme):
+    for id_type in int, uuid.UUID, str:
+        with idgen.Ids(scheme, id_type=id_type, max_wait=20) as ids:
+            made = [*ids.generate_batch(200), *(ids.generate() for _ in range(50))]
+            prefixed = [ids.scheme.format_prefixed("order", id) for id in made]
+            as_bytes = [ids.scheme.to_bytes(id) for id in made]
+
+        is_decimal = id_type is str and ids.scheme.bits == 64
+        assert is_decimal or made == sorted(made)
+        assert prefixed == sorted(prefixed) and as_bytes == sorted(as_bytes)
+
+
+def test_with_leaves_a_shared_handle_open_and_close_does_not():
+    async def borrow():
+        async with idgen.shared("ulid") as ids:
+            return ids
+
+    with idgen.shared("ulid") as ids:
+        pass
+    assert asyncio.run(borrow()) is ids and ids.generate()
+
+    ids.close()
+    assert ids.closed and idgen.shared("ulid") is not ids
+
+
+def test_max_wait_may_be_a_timedelta():
+    def pickled(max_wait):
+        return pickle.dumps(idgen.Ids("ulid", max_wait=max_wait))
+
+    assert pickled(timedelta(days=1, milliseconds=500)) == pickled(86_400.5)
+    with pytest.raises(idgen.InvalidError, match="0 or more"):
+        idgen.Ids("ulid", max_wait=timedelta(seconds=-1))
+
+
+def test_next_takes_a_number_but_a_sequence_is_no_endless_iterator(tmp_path):
+    with idgen.Sequence("n", tmp_path / "store", create_at=1) as numbers:
+        assert [next(numbers), numbers.next(), next(numbers)] == [1, 2, 3]
+        assert not isinstance(numbers, Iterable)
+
+
+def test_help_says_the_same_as_the_editor():
+    stub = ast.parse(Path(idgen.__file__).with_name("_native.pyi").read_text())
+    declared = next(node for node in stub.body if getattr(node, "name", None) == "Ids")
+    assert idgen.Ids.__doc__.split() == ast.get_docstring(declared).split()

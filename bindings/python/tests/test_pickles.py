@@ -94,7 +94,7 @@ def test_a_password_travels_only_on_request(is_argument, worker, monkeypatch, tm
         with idgen.Ids("snowflake", store) as ids:
             pickled = pickle.dumps(ids)
         assert b"sesame" not in pickled
-        assert "Error" in worker(pickled) and not (tmp_path / "own").exists()
+        assert "set IDGEN_STORE in this process" in worker(pickled) and not (tmp_path / "own").exists()
         assert worker(pickled, f"IDGEN_STORE={address}").isdigit()
 
         with idgen.Ids("snowflake", store, pickle_password=True) as ids:
@@ -104,7 +104,9 @@ def test_a_password_travels_only_on_request(is_argument, worker, monkeypatch, tm
             subprocess.run([os.environ["IDGEN_TEST_COMMAND"], "sequence", *arguments, "--store", address], check=True)
         for is_requested in False, True:
             with idgen.Sequence("n", store, pickle_password=is_requested) as numbers:
-                assert (b"sesame" in pickle.dumps(numbers)) == is_requested
+                pickled = pickle.dumps(numbers)
+            assert (b"sesame" in pickled) == is_requested
+            assert is_requested or "set IDGEN_STORE in this process" in worker(pickled)
 
 
 def test_equal_pickles_share_a_lease_until_the_last_is_closed(redis):

@@ -6,7 +6,7 @@ import pickle
 import zipfile
 from datetime import UTC, datetime
 from pathlib import Path
-from uuid import UUID
+from uuid import MAX, NIL, UUID
 
 import idgen
 import pytest
@@ -48,8 +48,45 @@ def test_the_uuids_of_another_library_are_valid_for_their_version():
 def test_a_time_beyond_a_datetime_is_told_from_none():
     with pytest.raises(idgen.InvalidError, match="beyond the year 9999"):
         idgen.time_of("7ZZZZZZZZZZZZZZZZZZZZZZZZZ")
-    with pytest.raises(idgen.InvalidError, match="has no time"):
-        idgen.time_of(idgen.uuid4())
+    for id in idgen.uuid4(), NIL, MAX:
+        with pytest.raises(idgen.InvalidError, match="has no time"):
+            idgen.time_of(id)
+
+
+def test_a_string_without_utf8_is_not_hashed():
+    with pytest.raises(UnicodeEncodeError):
+        idgen.uuid_of_name("dns", "tea\ud83c")
+    with pytest.raises(UnicodeEncodeError):
+        idgen.Scheme("sharded").shard_of_key("tea\ud83c")
+
+
+def test_the_import_loads_no_slow_module(python):
+    program = """
+        import sys, uuid
+        before = set(sys.modules)
+        import idgen
+        idgen.uuid7()
+        print(*set(sys.modules) - before)
+    """
+    loaded = set(python(program).split())
+    assert "idgen" in loaded and loaded.isdisjoint({"collections", "functools", "logging", "re", "typing"})
+
+
+def test_exceptions_and_shared_handles_outlast_a_test_that_unloads_its_imports(python):
+    program = """
+        import sys, idgen
+        from unittest import mock
+        with mock.patch.dict(sys.modules):
+            error, ids = idgen.InvalidError, idgen.shared("ulid")
+
+        from idgen._shared import shared
+        assert shared("ulid") is ids
+        try:
+            ids.parse("x")
+        except error:
+            print("caught")
+    """
+    assert python(program) == "caught\n"
 
 
 def test_a_zip_file_is_named_as_the_cause(python, tmp_path):
@@ -87,8 +124,9 @@ def test_a_restore_drops_buffered_numbers(python, tmp_path):
 @pytest.mark.parametrize("open", [lambda: idgen.Ids("snowflake"), lambda: idgen.Sequence("n", create_at=1)])
 def test_a_replaced_environ_counts_and_an_unusable_folder_has_a_remedy(open, monkeypatch):
     monkeypatch.setattr(os, "environ", {"IDGEN_STATE": "/dev/null/idgen"})
-    with pytest.raises(idgen.Error, match=r"/dev/null/idgen.*set IDGEN_STATE"):
+    with pytest.raises(idgen.Error, match=r"/dev/null/idgen.*set IDGEN_STATE") as raised:
         open()
+    assert str(raised.value).count("set IDGEN_STATE") == 1
 
 
 @pytest.mark.parametrize("case", json.loads((Path(__file__).parents[2] / "vectors.json").read_bytes())["public"])

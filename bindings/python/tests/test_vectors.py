@@ -3,6 +3,7 @@
 import json
 import uuid
 from datetime import UTC, datetime, timedelta
+from operator import attrgetter
 from pathlib import Path
 
 import idgen
@@ -43,6 +44,8 @@ def test_inspections(case):
     assert found == scheme.inspect(int(case["number"])) == scheme.inspect(scheme.parse(case["text"]))
     assert (found.scheme, found.number) == (case["scheme"], int(case["number"]))
     assert found.time == (case["unix_ms"] and at(case["unix_ms"]))
+    if found.time is not None:
+        assert scheme.time_of(case["text"]) == found.time
     assert (found.node, found.sequence) == (number(case["node"]), number(case["sequence"]))
     assert list(found.fields.items()) == [(name, int(value)) for name, value in case["fields"]]
 
@@ -70,3 +73,45 @@ def test_uuids_of_names(case):
 def test_invalid_texts(case):
     with pytest.raises(idgen.InvalidError):
         idgen.Scheme(case["scheme"]).parse(case["text"])
+    assert not idgen.is_valid(case["text"], case["scheme"])
+
+
+@cases("bytes")
+def test_bytes(case):
+    scheme = idgen.Scheme(case["scheme"], id_type=int)
+    assert scheme.to_bytes(int(case["number"])) == bytes.fromhex(case["hex"])
+    assert scheme.from_bytes(bytes.fromhex(case["hex"])) == int(case["number"])
+
+
+@cases("prefixed")
+def test_prefixed_ids(case):
+    scheme = idgen.Scheme(case["scheme"], id_type=int)
+    assert scheme.format_prefixed(case["prefix"], int(case["number"])) == case["text"]
+    assert scheme.parse_prefixed(case["text"], case["prefix"]) == int(case["number"])
+
+
+@cases("invalid_prefixed")
+def test_invalid_prefixed_ids(case):
+    with pytest.raises(idgen.InvalidError):
+        idgen.Scheme(case["scheme"]).parse_prefixed(case["text"], case["prefix"])
+
+
+@cases("typeids")
+def test_typeids(case):
+    assert idgen.typeid(case["prefix"], case["uuid"]) == case["text"]
+    assert idgen.parse_typeid(case["text"]) == (case["prefix"], uuid.UUID(case["uuid"]))
+
+
+@cases("invalid_public")
+def test_invalid_public_ids(case):
+    public = idgen.PublicIds(case["prefix"], case["scheme"], keys=case["keys"])
+    with pytest.raises(idgen.InvalidError):
+        public.decode(case["text"])
+
+
+def test_the_package_has_each_listed_call():
+    calls = json.loads((Path(__file__).parents[2] / "calls.json").read_bytes())["calls"]
+    names = [name for call in calls.values() if "missing" not in call["python"] for name in call["python"]]
+    assert names
+    for name in names:
+        assert name.split(".")[0] in idgen.__all__ and callable(attrgetter(name)(idgen))

@@ -8,7 +8,13 @@
 7
 """
 
+# These modules import `typing` and `re`, which take longer to load than all the rest. They must have no
+# state and no exceptions, because tools such as pyfakefs unload whatever a test has imported.
+# Unlike the keyword `lazy`, this list also works in Python 3.14, on which the Windows build is tested.
+__lazy_modules__ = ["idgen._types", "idgen._values"]
+
 from idgen import _loading  # noqa: F401 - it must come first
+from idgen._errors import ClosedError, Error, InvalidError, RefusedError, UnavailableError
 from idgen._native import (
     Ids,
     PublicIds,
@@ -24,7 +30,7 @@ from idgen._native import (
     uuid_of_name,
 )
 from idgen._shared import close_all, install, shared
-from idgen._types import ClosedError, Error, Health, Inspection, InvalidError, RefusedError, UnavailableError
+from idgen._types import Health, Inspection
 from idgen._values import is_valid, parse_typeid, time_of, typeid, ulid_at, uuid7_at
 
 __all__ = [

@@ -24,6 +24,7 @@ __all__ = [
     "metrics_with_closed",
     "prometheus_metrics",
     "read_typeid",
+    "time_of_text",
     "ulid",
     "uuid4",
     "uuid7",
@@ -82,7 +83,7 @@ class Ids[T]:
       "this-machine" is the local state folder. Several machines or containers must share a store.
     - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
     - `node`: lease exactly this node id, instead of any free one.
-    - `max_wait`: how many seconds a call may wait for an id. The default is 1.
+    - `max_wait`: how long a call may wait for an id, in seconds or as a `timedelta`. The default is 1 s.
     - `spread`: distribute `id % n` evenly even at low rates, for sharding.
     - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
     - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
@@ -97,7 +98,7 @@ class Ids[T]:
         *,
         id_type: type[_U],
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -111,7 +112,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -125,7 +126,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -139,7 +140,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -153,7 +154,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -167,7 +168,7 @@ class Ids[T]:
         *,
         id_type: type[_U],
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -182,7 +183,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -196,7 +197,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -210,7 +211,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -224,7 +225,7 @@ class Ids[T]:
         *,
         id_type: None = None,
         node: int | None = None,
-        max_wait: float | None = None,
+        max_wait: float | timedelta | None = None,
         spread: bool = False,
         reserve: bool = True,
         block_bits: int = 0,
@@ -313,6 +314,8 @@ class Ids[T]:
     def _has_all_data(self) -> bool: ...
     def _install(self) -> None: ...
     @staticmethod
+    def _open_shared(scheme: str) -> Ids[Any]: ...
+    @staticmethod
     def _open_copy(scheme: str, origin: str | None, settings: tuple[Any, ...]) -> Ids[Any]: ...
     def _share(self, id_type: type) -> Ids[Any] | None: ...
     def __reduce__(self) -> tuple[Any, ...]: ...
@@ -359,6 +362,12 @@ class Scheme[T]:
         """Decodes an id into its timestamp, node id, sequence number and other fields."""
     def between(self, start: datetime, end: datetime) -> tuple[T, T] | None:
         """Returns the smallest and the largest id with `start <= time < end`, or None if there is none."""
+    def format_prefixed(self, prefix: str, id: _AnyId) -> str:
+        """Formats an id as `idgen generate --prefix` does, such as "order_1asd13xh1f800"."""
+    def parse_prefixed(self, text: str, prefix: str) -> T:
+        """Parses the result of `format_prefixed`. Any other prefix raises InvalidError."""
+    def time_of(self, id: _AnyId) -> datetime:
+        """Returns an id's timestamp, in UTC."""
     def at(self, time: datetime) -> T:
         """Returns an id with the given time and random bits, for a backfill. Of the built-in schemes, use "uuid-v7"
         or "ulid".
@@ -394,6 +403,7 @@ class Sequence:
         """The sequence's name."""
     def next(self) -> int:
         """Returns the next number."""
+    def __next__(self) -> int: ...
     async def next_async(self) -> int:
         """Returns the next number, without blocking the event loop."""
     def take(self, count: int) -> range:
@@ -490,4 +500,5 @@ def after_restore() -> None:
     """Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook."""
 
 def read_typeid(text: str, prefix: str | None) -> tuple[str, int]: ...
+def time_of_text(text: str) -> datetime: ...
 def write_typeid(prefix: str, uuid: int) -> str: ...

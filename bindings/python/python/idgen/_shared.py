@@ -1,17 +1,21 @@
 """What a whole process shares: a handle for each scheme, and a lease for each pickle."""
 
+# `import idgen` loads this module, so it must not load slow ones such as `typing`.
+__lazy_modules__ = ["collections.abc", "idgen._types", "typing"]
+
 import os
 import sys
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, overload
+from collections.abc import Callable
+from typing import Any, overload
 from uuid import UUID
 
 from idgen import _native
+from idgen._errors import InvalidError
 from idgen._native import Ids, Scheme, Sequence
-from idgen._types import PAUSES, InvalidError, green_sleep
+from idgen._types import PAUSES, green_sleep
 
+TYPE_CHECKING = False
 if TYPE_CHECKING:
     from idgen._native import _IntScheme, _StrScheme, _UuidScheme
 
@@ -25,35 +29,43 @@ before_closing: list[Callable[[], None]] = []
 after_closing: list[Callable[[], None]] = []
 
 
-@contextmanager
-def opening() -> Iterator[None]:
+class Opening:
     """Lets one thread or greenlet at a time open a handle."""
-    # The lock may be older than gevent's patches, and would then block the greenlet that holds it.
-    held, sleep = lock, green_sleep()
-    while not held.acquire(blocking=sleep is None) and sleep:
-        sleep(PAUSES[1])
-    try:
-        yield
-    finally:
-        held.release()
+
+    def __enter__(self) -> None:
+        # The lock may be older than gevent's patches, and would then block the greenlet that holds it.
+        self.held = lock
+        sleep = green_sleep()
+        while not self.held.acquire(blocking=sleep is None) and sleep:
+            sleep(PAUSES[1])
+
+    def __exit__(self, *_exception: object) -> None:
+        self.held.release()
 
 
-@overload
-def shared(scheme: _IntScheme) -> Ids[int]: ...
-@overload
-def shared(scheme: _UuidScheme) -> Ids[UUID]: ...
-@overload
-def shared(scheme: _StrScheme) -> Ids[str]: ...
-@overload
-def shared(scheme: str) -> Ids[Any]: ...
+if TYPE_CHECKING:
+
+    @overload
+    def shared(scheme: _IntScheme) -> Ids[int]: ...
+    @overload
+    def shared(scheme: _UuidScheme) -> Ids[UUID]: ...
+    @overload
+    def shared(scheme: _StrScheme) -> Ids[str]: ...
+    @overload
+    def shared(scheme: str) -> Ids[Any]: ...
+
+
 def shared(scheme: str) -> Ids[Any]:
-    """Returns the process-wide handle for this scheme. The first call opens it, like `Ids(scheme)`."""
+    """Returns the process-wide handle for this scheme. The first call opens it, like `Ids(scheme)`.
+
+    `with` leaves that handle open. `close` closes it for all callers.
+    """
     ids = handles.get(scheme)
     if ids is None or ids.closed:
-        with opening():
+        with Opening():
             ids = handles.get(scheme)
             if ids is None or ids.closed:
-                ids = handles[scheme] = Ids(scheme)
+                ids = handles[scheme] = Ids._open_shared(scheme)
     return ids
 
 
@@ -99,7 +111,7 @@ def load[Handle: (Ids[Any], Sequence)](
 
     if copy := shared_copy():
         return copy
-    with opening():
+    with Opening():
         if copy := shared_copy():
             return copy
         with open() as first:

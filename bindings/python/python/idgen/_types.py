@@ -1,4 +1,4 @@
-"""The exceptions and results of the native module, and what it leaves to Python."""
+"""The results of the native module, and what it leaves to Python."""
 
 import os
 import sys
@@ -7,6 +7,8 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from idgen._errors import ClosedError, Error, InvalidError, RefusedError, UnavailableError
 
 if TYPE_CHECKING:
     from idgen._native import Call
@@ -19,37 +21,6 @@ PAUSES = (0.0005, 0.02)
 # Above this, a JavaScript number is not exact.
 SAFE_INTEGER = (1 << 53) - 1
 ROUNDED = "JavaScript may have rounded this number; send the id as a string"
-
-
-class Error(Exception):
-    """The base class of idgen's exceptions."""
-
-    __module__ = "idgen"
-
-
-class InvalidError(Error, ValueError):
-    """An argument, configuration file or environment variable is invalid."""
-
-    __module__ = "idgen"
-
-
-class UnavailableError(Error):
-    """No id is available at the moment, for example because the store is unreachable. A retry may help."""
-
-    __module__ = "idgen"
-
-
-class RefusedError(Error):
-    """An operator must act, for example because the layout has expired or a sequence is stopped."""
-
-    __module__ = "idgen"
-
-
-class ClosedError(Error):
-    """The handle was closed."""
-
-    __module__ = "idgen"
-
 
 ERRORS: dict[str, type[Error]] = {
     "closed": ClosedError,
@@ -109,10 +80,20 @@ def inspection(
     fields: list[tuple[str, int]],
 ) -> Inspection:
     try:
-        time = None if nanos is None else EPOCH + nanos // 1000 * MICROSECOND
-    except OverflowError:
+        time = None if nanos is None else datetime_of(nanos)
+    except InvalidError:
         time = None
     return Inspection(scheme, number, text, time, nanos, node, sequence, dict(fields))
+
+
+def datetime_of(nanos: int) -> datetime:
+    try:
+        return EPOCH + nanos // 1000 * MICROSECOND
+    except OverflowError:
+        raise InvalidError(
+            "the time of this id lies beyond the year 9999, so a datetime cannot hold it; "
+            "to get it in nanoseconds, use its scheme's inspect(id).unix_ns"
+        ) from None
 
 
 def unix_ns(time: datetime) -> int:

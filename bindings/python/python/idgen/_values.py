@@ -6,15 +6,13 @@ from functools import cache
 from typing import Any
 from uuid import UUID
 
-from idgen._native import Scheme, read_typeid, uuid7, write_typeid
-from idgen._types import InvalidError
+from idgen._native import Scheme, read_typeid, time_of_text, uuid7, write_typeid
 
 # RFC 9562: the versions 1 to 8, and the least and the greatest UUID.
 ANY_UUID = re.compile(
     r"[\da-f]{8}-[\da-f]{4}-[1-8][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}|0{8}(-0{4}){4}0{8}|f{8}(-f{4}){4}f{8}",
     re.ASCII | re.IGNORECASE,
 )
-ULID_LENGTH = 26
 V7, ULID = Scheme("uuid-v7"), Scheme("ulid")
 
 
@@ -48,24 +46,8 @@ def is_valid(id: object, scheme: str = "uuid") -> bool:
 def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
     """Returns an id's timestamp, in UTC. You can omit `scheme` for UUIDs, ULIDs and TypeIDs."""
     if scheme is None:
-        id = str(id)  # also the types of other libraries
-        if "_" in id:
-            _, id = parse_typeid(id)
-        if is_valid(id):
-            scheme = f"uuid-v{str(id)[14]}"
-        elif isinstance(id, str) and len(id) == ULID_LENGTH:
-            scheme = "ulid"
-        else:
-            raise InvalidError('the id is not a UUID, ULID or TypeID; pass its scheme, as in time_of(id, "snowflake")')
-    found = named(scheme).inspect(id)
-    if found.unix_ns is None:
-        raise InvalidError(f"this id of {scheme} has no time")
-    if found.time is None:
-        raise InvalidError(
-            f"the time of this id lies beyond the year 9999, so a datetime cannot hold it; "
-            f'to get it in nanoseconds, use Scheme("{scheme}").inspect(id).unix_ns'
-        )
-    return found.time
+        return time_of_text(str(id))  # also the types of other libraries
+    return named(scheme).time_of(id)
 
 
 def typeid(prefix: str, id: UUID | str | None = None) -> str:

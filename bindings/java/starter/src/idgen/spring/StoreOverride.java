@@ -37,9 +37,9 @@ final class StoreOverride {
         }
 
         // The configured address may contain a password, so the message does not show it.
-        throw new IllegalArgumentException(VARIABLE + "=" + THIS_MACHINE + " overrides the store in the application's"
-            + " property idgen.store, so ids and numbers could repeat; unset " + VARIABLE + " to keep that store, or"
-            + " set the property to " + THIS_MACHINE + " if the application already uses this machine's state folder");
+        throw new IllegalArgumentException("IDGEN_STORE=this-machine overrides the store in the property idgen.store, "
+            + "so ids and numbers could repeat; unset IDGEN_STORE only if the application has never run with this "
+            + "value, and otherwise set idgen.store to this-machine");
     }
 
     private static String storeWithoutVariable(ConfigurableEnvironment environment) {

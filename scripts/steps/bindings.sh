@@ -153,6 +153,7 @@ step_c() {
     grep -oP '^\w.*?\b\Kidgen_\w+(?=\()' bindings/c/include/idgen.h | sort >"$scratch/declared"
     nm -jD --defined-only "$LD_LIBRARY_PATH/libidgen.so" | grep -v '^__st\(art\|op\)_' | sort | run diff "$scratch/declared" -
     nm -jg --defined-only "$LD_LIBRARY_PATH/libidgen.a" | grep '^\w*\w$' | sort | run diff "$scratch/declared" -
+    lint_python bindings/c/tests/calls.py
     run python3 bindings/c/tests/calls.py
 
     compile_c "$scratch/first.c" "${static[@]}"

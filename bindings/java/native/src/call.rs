@@ -1,6 +1,6 @@
-//! What all native methods share: exceptions, waits, and the conversion of values.
+//! What all native methods share: exceptions, and the conversion of values.
 
-use idgen_binding::{Error, Kind, Language, Pending, SLICE, guard};
+use idgen_binding::{Error, Language, guard};
 use jni::errors::ThrowRuntimeExAndDefault;
 use jni::objects::{JClass, JLongArray, JObjectArray, JString};
 use jni::sys::jlong;
@@ -49,36 +49,32 @@ pub(crate) fn run<'local, T: Default>(
     outcome.resolve::<ThrowRuntimeExAndDefault>()
 }
 
-/// Waits for the call to end, or for the Java thread to be interrupted.
-pub(crate) fn wait<T: Send + 'static>(
-    env: &mut Env<'_>,
-    mut call: Pending<T>,
-) -> Result<T, Failure> {
-    loop {
-        if let Some(result) = call.wait(SLICE) {
-            return Ok(result?);
-        }
-
-        let class = own_class(env)?;
-        let name = jni_str!("isInterrupted");
-        let is_interrupted =
-            env.call_static_method(&class, name, jni_sig!(() -> bool), &[])?.z()?;
-        env.delete_local_ref(class);
-        if is_interrupted {
-            let message = "the thread was interrupted while it waited";
-            return Err(Error::new(Kind::Unavailable, message).into());
-        }
-    }
-}
-
 /// Returns the class whose native method is running. The thread's context class loader cannot be
 /// used for this, because it may have a different `Native` class, or none.
 fn own_class<'local>(env: &mut Env<'local>) -> jni::errors::Result<JClass<'local>> {
     env.find_class(jni_str!("idgen/Native"))
 }
 
+/// Converts a string to UTF-8. The `jni` crate would replace an unpaired surrogate, so two names
+/// could lead to one sequence or one folder.
 pub(crate) fn text(env: &Env<'_>, text: &JString<'_>) -> Result<String, Failure> {
-    Ok(text.try_to_string(env)?)
+    if text.is_null() {
+        return Err(jni::errors::Error::NullPtr("a string").into());
+    }
+
+    let env = env.get_raw();
+    // SAFETY: the environment and the string are valid, and the buffer has the string's length.
+    let units = unsafe {
+        let length = ((**env).v1_2.GetStringLength)(env, text.as_raw());
+        let mut units = vec![0; length.try_into().unwrap_or(0)];
+        ((**env).v1_2.GetStringRegion)(env, text.as_raw(), 0, length, units.as_mut_ptr());
+        units
+    };
+
+    String::from_utf16(&units).map_err(|_| {
+        Error::invalid("a string has an unpaired surrogate, so it cannot be encoded as UTF-8")
+            .into()
+    })
 }
 
 pub(crate) fn optional_text(

@@ -102,7 +102,7 @@ pub const CATALOG: &[Entry] = &[
         "one generator for each logical shard, and windows of time that never overlap",
     ),
     Entry::new::<Sharded>(
-        "ids for any of 1,024 shards, from each of 64 nodes",
+        "ids for any of 1,024 shards, from each of 62 nodes",
         "idgen",
         "the node id, and windows of time that never overlap for one node id",
     ),

@@ -59,7 +59,7 @@ use idgen_core::catalog::Entry;
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::positional::<Snowflake>(
-        "1,024 nodes, 4,096 ids a millisecond each, from 2020 to 2089",
+        "1,022 nodes, 4,096 ids a millisecond each, from 2020 to 2089",
         "idgen; after Twitter's Snowflake, 2010",
         NODE_AND_WINDOW,
     ),
@@ -89,7 +89,7 @@ pub const CATALOG: &[Entry] = &[
         NODE_AND_WINDOW,
     ),
     Entry::positional::<Js53>(
-        "64 nodes, 64 ids a millisecond each, exact as a JavaScript number",
+        "62 nodes, 64 ids a millisecond each, exact as a JavaScript number",
         "idgen; ECMA-262, Number.MAX_SAFE_INTEGER",
         NODE_AND_WINDOW,
     ),

@@ -64,7 +64,7 @@ use idgen_core::catalog::Entry;
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::positional::<Sonyflake>(
-        "65,536 machines, 256 ids per 10 ms each, from 2014 to 2188",
+        "65,534 machines, 256 ids per 10 ms each, from 2014 to 2188",
         "github.com/sony/sonyflake, sonyflake.go",
         MACHINE_AND_WINDOW,
     ),

@@ -486,7 +486,7 @@ pub mod snowflake {
         Baidu, CATALOG, Discord, Js53, Leaf, Mastodon, Snowflake, Twitter, others,
     };
 }
-/// Sonyflake ids: 64-bit integers that sort by time, for up to 65,536 machines.
+/// Sonyflake ids: 64-bit integers that sort by time, for up to 65,534 machines.
 ///
 /// Generate them with [`Ids`], which leases a unique machine id:
 ///

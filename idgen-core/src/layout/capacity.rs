@@ -1,5 +1,7 @@
 //! The capacity of a layout: how many ids, from how many nodes, until when.
 
+use core::ops::RangeInclusive;
+
 use super::{Kind, Layout, mask};
 use crate::{Timebase, UnixTime};
 
@@ -35,7 +37,7 @@ pub struct Capacity {
     /// scheme has no timestamp. It is lower than `ids_per_second` if the tick and the sequence
     /// together exceed 64 bits, because each call then consumes a whole tick.
     pub single_ids_per_second: Option<u128>,
-    /// The number of nodes that can generate ids at the same time, from 1 to 2^64.
+    /// The number of node ids, from 1 to 2^64. It includes [those of the database](database_nodes).
     pub nodes: u128,
     /// The earliest timestamp that an id can have (the epoch), or `None` if the scheme has no
     /// timestamp.
@@ -80,6 +82,22 @@ impl Capacity {
             fits_javascript: layout.significant_bits() <= JAVASCRIPT_BITS,
         }
     }
+}
+
+/// Returns the layout's two highest node ids, if they belong to the database.
+///
+/// `idgen migrate` and `idgen sql` use them without a lease. So a lease gets them only by number, or
+/// if its range has no other block of the wanted size. A layout with fewer than 64 node ids cannot
+/// spare them, and in Instagram's layout each is a shard that needs a writer.
+#[must_use]
+pub fn database_nodes(layout: &Layout) -> Option<RangeInclusive<u64>> {
+    let has_shards = layout.fields().iter().any(|field| field.kind() == Kind::Shard);
+    if layout.node_bits() < 6 || has_shards {
+        return None;
+    }
+
+    let last = u64::MAX >> (u64::BITS - layout.node_bits());
+    Some(last - 1..=last)
 }
 
 /// The last tick whose ids are non-negative as signed integers, because their highest bit is 0.

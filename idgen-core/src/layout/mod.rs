@@ -28,7 +28,7 @@ mod unpacker;
 
 #[doc(hidden)]
 pub use axis::Axis;
-pub use capacity::Capacity;
+pub use capacity::{Capacity, database_nodes};
 #[doc(hidden)]
 pub use dressing::{Dressing, DressingError};
 pub use error::{LayoutError, RangeError, WordError};

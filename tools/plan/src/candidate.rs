@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use idgen_core::blueprint::Method;
 use idgen_core::catalog::{Entry, Settings};
-use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::layout::{Field, Kind, Layout, database_nodes};
 use idgen_core::{Scheme, Timebase, UnixTime};
 
 use crate::bits::values_of;
@@ -228,7 +228,15 @@ impl Candidate {
             return None;
         }
         let layout = self.layout()?;
-        Some(values_of(layout.node_bits().saturating_sub(self.settings.block_bits)))
+        let blocks = values_of(layout.node_bits().saturating_sub(self.settings.block_bits));
+
+        // A store grants no block with one of the database's two node ids, unless it has no other.
+        let withheld = match (database_nodes(layout), self.settings.block_bits) {
+            (None, _) => 0.0,
+            (Some(_), 0) => 2.0,
+            (Some(_), _) => 1.0,
+        };
+        Some((blocks - withheld).max(1.0))
     }
 }
 

@@ -107,6 +107,12 @@ impl Capacity {
 }
 
 impl Room {
+    /// Returns how many of the available node ids a reserve for store outages gets. It takes the
+    /// upper half of the field, which lacks the database's node ids.
+    pub(crate) fn in_reserve(&self) -> f64 {
+        self.available - (values_of(self.bits) / 2.0).ceil()
+    }
+
     fn new(needed: f64, available: f64) -> Self {
         let needed = round_up(needed);
         Self { bits_needed: bits_for(needed), bits: bits_for(available), needed, available }

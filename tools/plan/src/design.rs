@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use idgen_core::layout::{Field, Layout};
+use idgen_core::layout::{Field, Layout, database_nodes};
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
-use crate::bits::bits_for;
+use crate::bits::{bits_for, values_of};
 use crate::candidate::{DEFAULT_DRIFT, seconds_between};
 use crate::fleet::Fleet;
 use crate::load::{Load, YEAR_SECONDS};
@@ -74,7 +74,13 @@ pub(crate) fn design_with_shard_as_data(load: &Load, today: UnixTime, bits: u32)
 pub(crate) fn needed_bits(load: &Load, tick: Duration) -> [u32; 2] {
     let fleet = Fleet::for_load(load);
     let sequence = bits_for(fleet.ids_per_tick(load, tick, DEFAULT_DRIFT));
-    [bits_for(fleet.node_ids).max(1), sequence.max(MIN_SEQUENCE_BITS)]
+    let node = bits_for(fleet.node_ids).max(1);
+
+    // The database's two node ids can make the field one bit wider.
+    let has_database_nodes =
+        layout(load, [1, node, 1], &[]).is_some_and(|layout| database_nodes(&layout).is_some());
+    let is_too_narrow = has_database_nodes && fleet.node_ids > values_of(node) - 2.0;
+    [node + u32::from(is_too_narrow), sequence.max(MIN_SEQUENCE_BITS)]
 }
 
 /// The layout with these widths of time, node and sequence, and these data fields below them.

@@ -40,10 +40,10 @@ pub struct Fleet {
 }
 
 impl Fleet {
-    /// Returns whether the fleet still has enough node ids if half of the `available` ones are set
-    /// aside as a reserve for store outages.
-    pub(crate) fn has_room_for_reserve(&self, available: f64) -> bool {
-        self.node_ids <= available - (available / 2.0).floor()
+    /// Returns whether the fleet fits a reserve for store outages that has this many node ids. The
+    /// regular node ids are at least as many.
+    pub(crate) fn has_room_for_reserve(&self, in_reserve: f64) -> bool {
+        self.node_ids <= in_reserve
     }
 
     /// Returns the rate that one generator must sustain, in ids per second.

@@ -123,10 +123,10 @@ impl<'a> Planner<'a> {
         let fleet = Fleet::compute(candidate, &load);
 
         // A reserve sets half of the node ids aside for store outages. Do not recommend one if
-        // shards have fixed node ids, which could lie in that half, or if the other half is too
+        // shards have fixed node ids, which could lie in that half, or if that half is too
         // small.
         let has_reserve = candidate.shards(&load).is_none()
-            && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.available));
+            && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.in_reserve()));
         let deployment = |architecture| {
             let mut deployment = Deployment::new(architecture, candidate, &load);
             if architecture == answer.architecture {

@@ -11,7 +11,7 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
-use idgen_core::layout::{Kind, Layout};
+pub use idgen_core::layout::database_nodes;
 
 use crate::{Block, Realm};
 
@@ -145,22 +145,6 @@ impl Iterator for Order {
         // If blocks of this size do not fit the layout, the order is empty.
         self.realm.block(index.checked_shl(self.bits)?, self.bits).ok()
     }
-}
-
-/// Returns the layout's two highest node ids, if they belong to the database.
-///
-/// `idgen migrate` and `idgen sql` use them without a lease. So a lease gets them only by number, or
-/// if its range has no other block of the wanted size. A layout with fewer than 64 node ids cannot
-/// spare them, and in Instagram's layout each is a shard that needs a writer.
-#[must_use]
-pub fn database_nodes(layout: &Layout) -> Option<RangeInclusive<u64>> {
-    let has_shards = layout.fields().iter().any(|field| field.kind() == Kind::Shard);
-    if layout.node_bits() < 6 || has_shards {
-        return None;
-    }
-
-    let last = u64::MAX >> (u64::BITS - layout.node_bits());
-    Some(last - 1..=last)
 }
 
 /// Whether a block contains one of the layout's two highest node ids. Even if they are not the

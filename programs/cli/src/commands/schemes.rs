@@ -6,7 +6,7 @@ use std::io::Write;
 use clap::Args;
 use idgen::blueprint::Method;
 use idgen::catalog::Entry;
-use idgen::layout::Capacity;
+use idgen::layout::{Capacity, database_nodes};
 use idgen::{Recipe, Scheme};
 use idgen_guess::Format;
 use idgen_support::prose::wrapped;
@@ -285,6 +285,10 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
     }
     if let Some(counts) = Counts::new(scheme) {
         shown += &format!("  nodes       {}\n", grouped(counts.nodes));
+        if database_nodes(&scheme.layout).is_some() {
+            let leased = grouped(counts.nodes - 2);
+            shown += &format!("  leased      {leased}; two node ids belong to the database\n");
+        }
         shown += &format!("  ids/tick    {} per node\n", grouped(counts.per_tick));
         if let Some(rate) = counts.per_second {
             shown += &format!("  ids/s       {}\n", rate_per_node(scheme, rate));

@@ -216,6 +216,8 @@ fn schemes_are_listed_and_described() {
         assert!(stdout(&format!("schemes {name}")).contains("relies on"));
     }
     assert!(stdout("schemes snowflake").contains("last tick   2089-09-06T15:47:35.551Z\n"));
+    assert!(stdout("schemes js53").contains("leased      62;"));
+    assert!(!stdout("schemes instagram").contains("leased      "));
     assert!(stdout("schemes baidu").contains("Z, so it generates no more ids\n"));
     // Schemes that use random bits or hashes have no fixed number of nodes or of ids per tick, so
     // these values must be null. `generates` must be false if a scheme's last tick has passed, or

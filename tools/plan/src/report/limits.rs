@@ -120,23 +120,22 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
         facts.push(fact("outage", text));
     }
     if plan.capacity.time.is_some() && !plan.has_generator_for_each_shard() {
-        facts.push(fact("reserve", reserve(plan, room.available)));
+        facts.push(fact("reserve", reserve(plan, room.in_reserve())));
     }
     Some(Section::new("Fleet", vec![Block::Facts(facts)]))
 }
 
-/// Says whether a reserve for an outage of an hour fits. It takes half of the `available` node ids,
-/// and a killed process blocks one of them for the whole hour.
-fn reserve(plan: &Plan, available: f64) -> String {
+/// Says whether a reserve for an outage of an hour fits. It has `in_reserve` node ids, and a killed
+/// process blocks one of them for the whole hour.
+fn reserve(plan: &Plan, in_reserve: f64) -> String {
     let fleet = &plan.fleet;
-    let half = (available / 2.0).floor();
     let needed = fleet.generators + fleet.surge + round_up(fleet.restarts_per_second * 3_600.0);
     let need = amount(needed);
-    let have = amount(half);
+    let have = amount(in_reserve);
 
-    if !fleet.has_room_for_reserve(available) {
-        format!("outage=1h does not fit: it would leave only {have} regular node ids")
-    } else if needed > half {
+    if !fleet.has_room_for_reserve(in_reserve) {
+        format!("outage=1h does not fit: it would leave room for only {have} generators")
+    } else if needed > in_reserve {
         format!(
             "outage=1h would cover only some processes: it needs {need} node ids, but has only {have}"
         )

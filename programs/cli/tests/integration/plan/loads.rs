@@ -113,14 +113,14 @@ fn autoscaling_uses_up_the_node_ids_of_snowflake() {
     assert_eq!(plan["fleet"]["store_writes_per_second"], 140.0);
 }
 
-/// A reserve has 512 of the 1,024 node ids. 100 machines and 25 more for deployments need one each.
-/// A kill every second blocks 3,600 more.
+/// A reserve has 510 node ids: the upper half, without the database's two. 100 machines and 25 more
+/// for deployments need one each. A kill every second blocks 3,600 more.
 #[test]
 fn a_reserve_is_recommended_if_its_node_ids_suffice() {
     for (load, advice) in [
-        ("--machines 100", "needs 130 of the 512 node ids"),
-        ("--machines 100 --restarts 1/s", "it needs 3,725 node ids, but has only 512"),
-        ("--machines 500", "it would leave only 512 regular node ids"),
+        ("--machines 100", "needs 130 of the 510 node ids"),
+        ("--machines 100 --restarts 1/s", "it needs 3,725 node ids, but has only 510"),
+        ("--machines 500", "it would leave room for only 510 generators"),
     ] {
         let plan =
             stdout(&std::env::temp_dir(), &format!("plan --scheme snowflake --rate 50k/s {load}"));
@@ -229,6 +229,7 @@ fn a_load_does_not_fit_if_the_printed_setup_cannot_sustain_it() {
         ("--rate 64k/s", "--rate 65k/s", "--scheme sharded"),
         ("--batch 100k", "--batch 1M", "--scheme sharded --rate 1 --architecture ticket"),
         ("--shards 1024", "--shards 1025", "--scheme sharded --rate 1"),
+        ("--machines 62", "--machines 63", "--scheme js53 --rate 1 --surge 0 --restarts 0"),
         ("--rate 1M/s", "--rate 2M/s", "--scheme lamport --machines 2"),
         ("--window 60s", "--window 10s", "--scheme nano128 --rate 1 --machines 200k"),
         ("--sorted", "--causal", "--scheme hlc --rate 1 --architecture ticket"),

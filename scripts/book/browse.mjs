@@ -38,15 +38,21 @@ const MOST_SIDEBAR_ENTRIES = 25;
 // The entries of the sidebar to click, and a text on the page that they lead to.
 const TASKS = [
   [["Installation"], "cargo install"],
-  [["User guide", "Backfill: ids for a given time"], "--times"],
-  [["User guide", "Storing ids in databases"], "Primary key column types"],
-  [["User guide", "Converting ids"], "idgen convert uuid ulid"],
-  [["User guide", "Finding duplicates and gaps"], "idgen verify"],
-  [["Operations", "Assigning worker IDs across machines and pods"], "kind: Deployment"],
-  [["Operations", "Disaster recovery: crash, failover or restore"], "idgen store recover"],
-  [["Operations", "Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
-  [["Migrations", "Migrating ids with zero downtime", "Rehearsing a migration on a copy"], "idgen migrate rehearse"],
-  [["User guide", "Python"], "import idgen"],
+  [["Generating ids", "Backfill: ids for a given time"], "--times"],
+  [["Generating ids", "Storing ids in databases"], "Primary key column types"],
+  [["Generating ids", "Converting ids"], "idgen convert uuid ulid"],
+  [["Generating ids", "Finding duplicates and gaps"], "idgen verify"],
+  [["Running a fleet", "Assigning worker IDs across machines and pods"], "kind: Deployment"],
+  [["Running a fleet", "Disaster recovery: crash, failover or restore"], "idgen store recover"],
+  [
+    ["Running a fleet", "Serving ids over HTTP and Redis", "Deploying with systemd, Docker or Kubernetes"],
+    "Behind a proxy",
+  ],
+  [
+    ["Changing a database's ids", "Migrating ids with zero downtime", "Rehearsing a migration on a copy"],
+    "idgen migrate rehearse",
+  ],
+  [["Generating ids", "Python"], "import idgen"],
   [["Reference", "Subcommands and flags", "idgen generate"], "--max-drift"],
 ];
 

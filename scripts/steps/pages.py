@@ -11,6 +11,7 @@ import json
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
@@ -54,6 +55,14 @@ BLOCK = re.compile(r"^ *```(\w*).*?\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
 def open_blocks(text):
     if len(re.findall(r"^ *```", text, re.MULTILINE)) % 2:
         yield "a block of code does not end"
+
+
+def broken_tables(text: str) -> Iterator[str]:
+    """Yields each table that does not begin with a header and a row of dashes. Markdown shows it as plain text."""
+    for table in re.findall(r"(?:^ *\|.*\n)+", BLOCK.sub("", text), re.MULTILINE):
+        first, *others = table.splitlines()
+        if not others or not re.fullmatch(r"[|: -]+", others[0]):
+            yield f"this table has no header: {first.strip()}"
 
 
 def code_spans(text):
@@ -227,6 +236,7 @@ def main():
             continue
         for found in (
             open_blocks(text),
+            broken_tables(text),
             missing_paths(page, text),
             # An upgrade step names what was removed.
             missing_names(text) if page != "CHANGELOG.md" else (),

@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 Problems = Iterator[tuple[str, str]]
 
 MOST_WORDS = 4000
+# These pages are single lists, which readers search.
+LISTS = ("CHANGELOG.md", "contributing/guarantees.md")
 INDEX = "docs/SUMMARY.md"
 COMMANDS = "docs/reference/commands/"
 ARCHITECTURE = "contributing/architecture.md"
@@ -41,7 +43,7 @@ def problems(pages: Mapping[str, str]) -> Problems:
 
 def long_pages(pages: Mapping[str, str]) -> Problems:
     for page, text in pages.items():
-        if not page.startswith(("CHANGELOG.md", COMMANDS)) and (words := len(text.split())) > MOST_WORDS:
+        if not page.startswith((*LISTS, COMMANDS)) and (words := len(text.split())) > MOST_WORDS:
             yield page, f"it has {words} words, more than {MOST_WORDS}; split it by topic"
 
 

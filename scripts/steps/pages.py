@@ -14,6 +14,7 @@ import sys
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
+from typing import Any
 
 import settings
 import structure
@@ -89,10 +90,10 @@ def missing_paths(page, text):
         # A word in capitals, such as `NAME`, is a placeholder and matches anything.
         path = re.sub(r"\b[A-Z]{2,}\b", "*", path.rstrip("."))
         beside = PurePosixPath(page).parent / path
+        is_missing = path.split("/")[0] in folders and not exists(path) and not exists(str(beside))
         # A path that git ignores need not exist, because a program writes it later.
-        if path.split("/")[0] in folders and not exists(path) and not exists(str(beside)):
-            if git("check-ignore", "-q", path).returncode != 0:
-                yield f"there is no {path}"
+        if is_missing and git("check-ignore", "-q", path).returncode != 0:
+            yield f"there is no {path}"
 
 
 # ---- names in the code -----------------------------------------------------------------
@@ -140,10 +141,10 @@ Command = dict[str, "Command | None"]
 
 def subcommands(reference: str) -> Command:
     """The flags and subcommands in the command's generated reference: {flag: None, subcommand: {...}}."""
-    found = {}
+    found: dict[str, Any] = {}
     # After each help, a few lines name the flags that are described elsewhere.
     sections = r"^#+ `idgen(.*?)`\n\n```text\n(.*?)^```\n((?:\n(?:As in |\[Shared flags)[^\n]*\n)*)"
-    for words, help_text, others in re.findall(sections, reference, re.S | re.M):
+    for words, help_text, others in re.findall(sections, reference, re.DOTALL | re.MULTILINE):
         command = found
         for word in words.split():
             command = command.setdefault(word, {})
@@ -190,7 +191,8 @@ def missing_commands(text):
         # The line starts with a flag and names no command. Accept the flag if `idgen`, a script or
         # another program of the workspace has it.
         if flag := re.match("--([a-z-]+)", line):
-            if flag[0] not in EVERY_FLAG and flag[0] not in SCRIPTS and flag[1].replace("-", "_") not in ALL_WORDS:
+            is_known = flag[0] in EVERY_FLAG or flag[0] in SCRIPTS or flag[1].replace("-", "_") in ALL_WORDS
+            if not is_known:
                 yield f"no command has {flag[0]}"
 
 

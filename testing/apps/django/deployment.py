@@ -57,7 +57,8 @@ def user_type() -> str:
 
 def check_advice() -> None:
     plan = migrate_json("plan", "users", "--to", SCHEME)
-    stops = {finding["what"].split(".")[0]: finding["what"] for finding in plan["plan"]["findings"] if finding["name"]}
+    unlinked = [finding["what"] for finding in plan["plan"]["findings"] if finding["name"] == "unlinked"]
+    stops = {what.split(".")[0]: what for what in unlinked}
     assert stops.keys() == {*TEXT_TABLES, "history", *(["tags"] if HAS_TAGS else [])}, stops
     assert all("idgen migrate repair" in stops[table] for table in TEXT_TABLES), stops
     assert "#history-tables" in stops["history"], stops

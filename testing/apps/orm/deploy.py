@@ -32,7 +32,7 @@ ANSWERS = FOLDER / "ids.toml"
 ANNOUNCE = """
     CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql SET search_path = public AS $$
         BEGIN PERFORM pg_notify('users', NEW.id::text); RETURN NULL; END $$;
-    CREATE TRIGGER announce AFTER INSERT OR UPDATE ON users FOR EACH ROW EXECUTE FUNCTION announce()
+    CREATE TRIGGER announce AFTER INSERT OR UPDATE OF name ON users FOR EACH ROW EXECUTE FUNCTION announce()
 """
 HTTP = build_opener(ProxyHandler({}))
 
@@ -157,7 +157,7 @@ def main():
     app = {"django": Django, "drizzle": Drizzle}[FOLDER.name]()
     sql(POSTGRES, f"CREATE ROLE {NAME} LOGIN", f"CREATE DATABASE {NAME} OWNER {NAME}")
     app.create_tables()
-    sql(address(NAME), "INSERT INTO users (name) SELECT n FROM generate_series(1, 5000) n", ANNOUNCE)
+    sql(address(NAME), "INSERT INTO users (name) SELECT 'seed' FROM generate_series(1, 5000) n", ANNOUNCE)
     stop = threading.Event()
     with ExitStack() as stack:
         old_version = stack.enter_context(ExitStack())

@@ -35,6 +35,15 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
         }
     }
 
+    let wording = plan.wording();
+    let mut readers =
+        users_of_old_ids(READERS, of_kind(READERS), wording.no_readers, wording.reader_advice);
+    if !plan.widens() {
+        for subject in &mut readers.subjects {
+            subject.advice += "; accept this only if it names no old column, or it will fail";
+        }
+    }
+
     let recreate = "recreate it on the new ids by hand, or accept the loss";
     let mut checks = vec![
         users_of_old_ids(
@@ -44,12 +53,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
             "change or drop it",
         ),
         users_of_old_ids(LOST, dropped, &accepted_losses(plan), recreate),
-        users_of_old_ids(
-            READERS,
-            of_kind(READERS),
-            plan.wording().no_readers,
-            plan.wording().reader_advice,
-        ),
+        readers,
     ];
 
     // These objects come with their own advice, so each gets a check of its own.

@@ -55,7 +55,7 @@ impl Migration {
 
         self.lock_and_reload().await?;
         let mut plan = self.state.plan.clone();
-        let found = links.apply_to_running(&mut self.session, &mut plan).await?;
+        let found = links.apply_to_running(&mut self.session, &mut plan, self.state.phase).await?;
         gate::enforce_findings("declared", &found, &self.options)?;
 
         if plan == self.state.plan {

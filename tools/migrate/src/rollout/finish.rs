@@ -77,6 +77,7 @@ impl Finish {
             stage: Stage::Resuming,
         };
 
+        let mut unprepared = Vec::new();
         for (name, answers) in migrations {
             let state = match store::load(&mut session, name).await {
                 Err(Error::Unknown { .. }) if store::has_finished(&mut session, name).await? => {
@@ -88,12 +89,17 @@ impl Finish {
 
             state.plan.check_intact()?;
             let schemas = view_schemas(&mut session, &state.plan).await?;
-            check_prepared(&state, &schemas, views)?;
+            check_views_are_wanted(name, &schemas, views)?;
+            unprepared.extend(lack_of_preparation(&state, &schemas, views));
 
             let has_views = !schemas.is_empty();
             let renames = has_views && !state.plan.keep_key;
             finish.members.push(Member { state, answers: answers.clone(), has_views, renames });
             finish.view_schemas.extend(schemas);
+        }
+
+        if !unprepared.is_empty() {
+            return Err(not_prepared(&finish.members, &unprepared));
         }
 
         finish.view_schemas.sort();
@@ -312,36 +318,48 @@ fn collect(
     }
 }
 
-/// Fails unless the next version can have been deployed in the way that the answers say.
-fn check_prepared(
-    state: &MigrationState,
+/// Fails if views show a migration, although the answers say that the next version does not use them.
+fn check_views_are_wanted(
+    name: &str,
     schemas: &[String],
     views: &ViewAnswers,
 ) -> Result<(), Error> {
-    let MigrationState { plan, phase, .. } = state;
-    let name = &plan.name;
-
-    if let (Some(false), Some(schema)) = (views.are_used, schemas.first()) {
-        return Err(Error::Schema(format!(
-            "the answers say that the next version does not use the views, but {schema} shows the \
-             new ids of {name}; correct the answer, or run `idgen migrate views --drop --schema {}`",
-            quoted(schema)
-        )));
-    }
-
-    let has_views = ViewAnswers { are_used: Some(!schemas.is_empty()), ..ViewAnswers::default() };
-    let lacks_views = views.are_used == Some(true) && can_have_views(plan) && schemas.is_empty();
-    let lack = if *phase < last_phase(plan, &has_views) {
-        format!("is only at {phase}")
-    } else if lacks_views && !phase.is_destructive() {
-        "has no views yet".into()
-    } else {
-        return Ok(());
-    };
+    let (Some(false), Some(schema)) = (views.are_used, schemas.first()) else { return Ok(()) };
     Err(Error::Schema(format!(
-        "{name} {lack}, so the app cannot have switched to it; run `idgen migrate prepare {word} \
-         --to {scheme}` with the same answers, and deploy the next version first",
-        word = quoted(name),
-        scheme = plan.target.scheme
+        "the answers say that the next version does not use the views, but {schema} shows the new \
+         ids of {name}; correct the answer, or run `idgen migrate views --drop --schema {}`",
+        quoted(schema)
     )))
+}
+
+/// Says why the next version cannot have been deployed yet, if so.
+fn lack_of_preparation(
+    state: &MigrationState,
+    schemas: &[String],
+    views: &ViewAnswers,
+) -> Option<String> {
+    let MigrationState { plan, phase, .. } = state;
+    let uses_views = can_have_views(plan) && views.are_used.unwrap_or(!schemas.is_empty());
+    let views = ViewAnswers { are_used: Some(uses_views), ..ViewAnswers::default() };
+
+    if *phase < last_phase(plan, &views) {
+        Some(format!("{} is only at {phase}", plan.name))
+    } else if uses_views && schemas.is_empty() && !phase.is_destructive() {
+        Some(format!("{} has no views yet", plan.name))
+    } else {
+        None
+    }
+}
+
+/// The advice names all migrations, because they must get their views together.
+fn not_prepared(members: &[Member], lacks: &[String]) -> Error {
+    let plans = Vec::from_iter(members.iter().map(|member| &member.state.plan));
+    let names = Vec::from_iter(plans.iter().map(|plan| quoted(&plan.name).to_string()));
+    Error::Schema(format!(
+        "{}, so the app cannot have switched; run `idgen migrate prepare {} --to {}` with the same \
+         answers, and deploy the next version first",
+        lacks.join(" and "),
+        names.join(" "),
+        plans[0].target.scheme
+    ))
 }

@@ -90,7 +90,7 @@ impl Prepare {
         }
 
         let mut members: Vec<Member> = Vec::new();
-        for request in requests {
+        for request in &with_references_of_others_dismissed(requests) {
             let name = match &request.wish.name {
                 Some(name) => name.clone(),
                 None => migration_name(&mut session, &request.wish.table).await?,
@@ -334,7 +334,11 @@ impl Prepare {
                 obstacles.push(Obstacle { migration, ..firm(&error.to_string()) });
             }
         }
-        obstacles.extend(order_of_conflicting(&new_plans(&self.members)).as_deref().map(firm));
+
+        // A declared reference can link further tables, so the order is known only after those answers.
+        if self.obstacles.iter().all(|obstacle| obstacle.answer != Some(AnswerKind::Column)) {
+            obstacles.extend(order_of_conflicting(&new_plans(&self.members)).as_deref().map(firm));
+        }
         Ok(obstacles)
     }
 }
@@ -352,6 +356,17 @@ pub(super) fn last_phase(plan: &Plan, views: &ViewAnswers) -> Phase {
     } else {
         Phase::Swapped
     }
+}
+
+/// A column that refers to one table in all its rows holds no ids of the others.
+fn with_references_of_others_dismissed(requests: &[Request]) -> Vec<Request> {
+    let mut completed = requests.to_vec();
+    for request in &mut completed {
+        for other in requests {
+            request.answers.links.dismiss_references_of(&other.answers.links);
+        }
+    }
+    completed
 }
 
 fn new_plans(members: &[Member]) -> Vec<&Plan> {
@@ -428,8 +443,9 @@ fn schema_in_use(schema: &str, present: &Contents) -> Obstacle {
             present.migrations.join(", ")
         ),
         advice: format!(
-            "if those migrations have finished and no app names that schema, run `idgen migrate \
-             views --drop --schema {}`; otherwise choose another schema for these views",
+            "if those migrations have finished and no app names that schema, or if no app uses it \
+             yet, run `idgen migrate views --drop --schema {}`, and prepare all unfinished tables \
+             in one command; otherwise choose another schema for these views",
             quoted(schema)
         ),
     };

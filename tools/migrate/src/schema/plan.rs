@@ -257,6 +257,8 @@ impl Plan {
     /// old columns to new ones then leads back.
     pub(crate) fn mirrored(&self) -> Self {
         let mut mirrored = self.clone();
+        // These views and triggers use the old columns, whatever their names.
+        mirrored.postgres.recreated.clear();
         for carrier in &mut mirrored.carriers {
             std::mem::swap(&mut carrier.column.name, &mut carrier.new);
         }

@@ -5,7 +5,10 @@
 
 use idgen_core::shell::quoted;
 
-use super::column_names::{exactly_one, full_name, has_name, matching, shortest_name, split_type};
+use super::column_names::{
+    ForeignKeyColumns, exactly_one, full_name, has_name, matching, shortest_name, split_type,
+};
+use super::earlier::Earlier;
 use super::polymorphic::Meaning;
 use super::sample::is_text;
 use super::{roles, sharing, text_references, wrong_table};
@@ -15,7 +18,7 @@ use crate::schema::{
     Carrier, Catalog, Column, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table, TableId,
 };
 use crate::session::Session;
-use crate::{Error, plural};
+use crate::{Error, Phase, plural};
 
 /// The advice for a column with ids of rows that no longer exist, and so get no new id.
 pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --keep-old-ids and a \
@@ -70,7 +73,7 @@ impl Declaration {
     }
 
     /// Fails unless the running migration replaces the ids in exactly the rows of this declaration.
-    fn check_planned(&self, catalog: &Catalog, plan: &Plan) -> Result<(), Error> {
+    fn check_planned(&self, catalog: &Catalog, plan: &Plan, phase: Phase) -> Result<(), Error> {
         let (table, column) = find_declarable_column(catalog, &self.column)?;
         let table = &catalog.tables[table];
 
@@ -92,12 +95,25 @@ impl Declaration {
         if let Some(DeclaredType { type_column, value }) = &self.of_type {
             name += &format!(":{type_column}={value}");
         }
+
+        let migration = quoted(&plan.name);
+        let forget = format!("`idgen migrate forget {migration}`, and then `prepare` again");
+        let can_adopt =
+            plan.method().adoption_steps().is_some() && carrier_of(plan, table, column).is_none();
+        let way_out = match phase {
+            Phase::Planned => forget,
+            _ if can_adopt => {
+                format!("`idgen migrate adopt {migration} --reference {}`", quoted(&name))
+            }
+            _ => format!(
+                "`idgen migrate rollback {migration} --to planned` while no app needs the new \
+                 columns, then {forget}"
+            ),
+        };
         Err(Error::Schema(format!(
             "{name} is declared as a reference, but the migration {} was started without that; \
-             first run `idgen migrate adopt {} --reference {}`",
-            plan.name,
-            quoted(&plan.name),
-            quoted(&name)
+             first run {way_out}",
+            plan.name
         )))
     }
 }
@@ -132,6 +148,66 @@ impl Links {
     pub fn role(mut self, column: &str, role: Role) -> Self {
         self.roles.push((column.into(), role));
         self
+    }
+
+    /// Lets each declaration follow a column to which an earlier migration has given another name.
+    pub(super) async fn under_current_names(
+        &self,
+        session: &mut Session,
+        catalog: &Catalog,
+    ) -> Result<Self, Error> {
+        if *self == Self::default() {
+            return Ok(Self::default());
+        }
+
+        let earlier = Earlier::read(session).await?;
+        let renamed = earlier.renamed(catalog);
+        let foreign_keys = ForeignKeyColumns::of(catalog);
+        let current_names = |written: &str| {
+            let mut names = Vec::new();
+            for &(table, former, column) in &renamed {
+                let former = Column { name: former.into(), ..column.clone() };
+                let is_in_pattern = written.strip_prefix("*.") == Some(&former.name)
+                    && !foreign_keys.contains(table, column)
+                    && !self.names(table, &former)
+                    && !self.names(table, column);
+                if is_in_pattern || has_name(table, &former, written) {
+                    names.push(full_name(table, column));
+                }
+            }
+
+            // A pattern may also stand for columns that still have their name.
+            if names.is_empty() || matches!(matching(catalog, written), Ok(Some(_))) {
+                names.push(written.to_owned());
+            }
+            names
+        };
+
+        let mut current = Self::default();
+        for declaration in &self.declared {
+            let renamed = |column| Declaration { column, ..declaration.clone() };
+            current.declared.extend(current_names(&declaration.column).into_iter().map(renamed));
+        }
+        for (name, role) in &self.roles {
+            let (column, of_type) = split_type(name);
+            current
+                .roles
+                .extend(current_names(column).into_iter().map(|name| (name + of_type, *role)));
+        }
+        Ok(current)
+    }
+
+    /// Dismisses the columns that `other`, the links of another table, declares as references in all
+    /// their rows. An answer of our own for the same name stays.
+    pub(crate) fn dismiss_references_of(&mut self, other: &Self) {
+        for Declaration { column, .. } in other.declared.iter().filter(|own| own.of_type.is_none())
+        {
+            let references = self.declared.iter().map(|declaration| declaration.column.as_str());
+            let mut own = references.chain(self.roles.iter().map(|(name, _)| split_type(name).0));
+            if !own.any(|name| name == column) {
+                self.roles.insert(0, (column.clone(), Role::NoIds));
+            }
+        }
     }
 
     /// Replaces each pattern among the references with the columns for which it stands. It skips those
@@ -201,8 +277,10 @@ impl Links {
         &self,
         session: &mut Session,
         plan: &mut Plan,
+        phase: Phase,
     ) -> Result<Vec<Finding>, Error> {
         let catalog = &session.sql().catalog(session).await?;
+        let links = self.under_current_names(session, catalog).await?;
         let others = sharing::other_migrations(session, &plan.name).await?;
 
         // A pattern skips columns with a foreign key, but a migration may have dropped that by now.
@@ -213,13 +291,13 @@ impl Links {
                     .is_some_and(|carrier| plan.declared(carrier).is_none())
             })
         };
-        for declaration in &self.expanded(catalog, had_foreign_key)?.declared {
-            declaration.check_planned(catalog, plan)?;
+        for declaration in &links.expanded(catalog, had_foreign_key)?.declared {
+            declaration.check_planned(catalog, plan, phase)?;
         }
 
         let mut findings = Vec::new();
-        for (name, role) in &self.roles {
-            self.check_pattern_agrees(catalog, plan, name, *role)?;
+        for (name, role) in &links.roles {
+            links.check_pattern_agrees(catalog, plan, name, *role)?;
             findings.extend(roles::declare(session, catalog, plan, name, *role).await?);
         }
         Ok(findings)

@@ -8,6 +8,7 @@ mod comparison;
 pub(crate) mod conflict;
 pub(crate) mod conversion;
 mod dangling;
+mod earlier;
 pub(crate) mod frameworks;
 mod graph;
 mod hint;
@@ -173,7 +174,7 @@ pub(crate) async fn survey_beside(
     let others = sharing::other_migrations(session, name).await.unwrap_or_default();
     let is_key =
         |table: &Table, column: &Column| table.is_same(&catalog.tables[root]) && *column == key;
-    let links = &links.expanded(&catalog, is_key)?;
+    let links = &links.under_current_names(session, &catalog).await?.expanded(&catalog, is_key)?;
     let declared = links.columns(&catalog)?;
     conflict::check_declared(&catalog, &declared, &others)?;
     let planned = graph(&catalog, &others, (root, &key), declared, session.engine(), wish);

@@ -46,15 +46,18 @@ pub(super) fn type_column<'a>(
     column: &Column,
 ) -> Option<&'a Column> {
     let name = words_of(&column.name).concat();
-    let stem = ["uuid", "id", "pk"].iter().find_map(|ending| name.strip_suffix(ending));
-    let stem = stem.filter(|stem| !stem.is_empty())?;
 
-    // Django pairs `object_id` with `content_type_id`, and `target_object_id` with
-    // `target_content_type_id`.
-    let django = format!("{}contenttypeid", stem.trim_end_matches("object"));
-    catalog.all_columns_of(table).find(|other| {
-        let other = words_of(&other.name).concat();
-        other.strip_suffix("type") == Some(stem) || other == django
+    // The name may go on after `id`, as it does when an earlier migration has made it `owner_id_new`.
+    let ends = ["uuid", "id", "pk"].into_iter().flat_map(|word| name.match_indices(word));
+    let mut stems = ends.map(|(end, _)| &name[..end]).filter(|stem| !stem.is_empty());
+    stems.find_map(|stem| {
+        // Django pairs `object_id` with `content_type_id`, and `target_object_id` with
+        // `target_content_type_id`.
+        let django = format!("{}contenttypeid", stem.trim_end_matches("object"));
+        catalog.all_columns_of(table).find(|other| {
+            let other = words_of(&other.name).concat();
+            other.strip_suffix("type") == Some(stem) || other == django
+        })
     })
 }
 

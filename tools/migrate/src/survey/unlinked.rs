@@ -13,6 +13,7 @@ use std::collections::HashSet;
 use idgen_core::shell::quoted;
 
 use super::column_names::{ForeignKeyColumns, full_name, shortest_name};
+use super::earlier::Earlier;
 use super::hint::{Hint, hint, is_carrier, resembles_namesakes};
 use super::links::{HISTORY_ADVICE, misfit};
 use super::naming::{TablesByName, is_named_after_user, may_name_a_row, names_a_measure};
@@ -148,6 +149,8 @@ pub(crate) async fn suspects(
     let mut others = sharing::other_migrations(session, &plan.name).await.unwrap_or_default();
     others.retain(|other| other.phase != Phase::Contracted);
 
+    let earlier = Earlier::read(session).await?;
+
     let mut suspects = Vec::new();
     let mut telling_names = declared_names(catalog, plan);
     let mut unsuspected = Vec::new();
@@ -163,7 +166,8 @@ pub(crate) async fn suspects(
         let hint = match undeclared_types(plan, table, column) {
             Some(hint) => hint,
             None if is_candidate(&foreign_keys, plan, table, column) => {
-                match declared_type_column(catalog, plan, table, column) {
+                let declared = declared_type_column(catalog, plan, table, column);
+                match declared.or_else(|| earlier.type_column(catalog, table, column)) {
                     Some(types) => Hint::Polymorphic {
                         type_column: types.clone(),
                         undeclared_rows: "1 = 1".into(),

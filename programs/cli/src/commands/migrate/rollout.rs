@@ -120,16 +120,22 @@ pub(super) async fn prepare(address: &str, arguments: &PrepareArguments) -> Resu
     }
 
     let mut prepared = Vec::new();
+    let mut before_finish =
+        "deploy the next version of the app now. Once the old version has stopped";
     for (name, standing) in prepare.migrations() {
         match standing {
-            Standing::Running(_) => prepared.push(name),
+            Standing::Running(state) => {
+                prepared.push(name);
+                if state.plan.widens() {
+                    before_finish = "the wide columns are ready. To replace the narrow ones";
+                }
+            }
             _ => exit::note(&describe(name, standing)),
         }
     }
     if !prepared.is_empty() {
         exit::note(&format!(
-            "deploy the next version of the app now. Once the old version has stopped, run \
-             `idgen migrate finish {}`",
+            "{before_finish}, run `idgen migrate finish {}`",
             common.words(&prepared)
         ));
     }

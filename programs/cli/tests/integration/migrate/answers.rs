@@ -131,14 +131,57 @@ fn the_last_gate_adds_its_question_to_the_file(database: fn() -> Database) {
     // A reference that the running migration lacks must not be dropped silently.
     let asking = operator.text();
     operator.answer("\"visits.user_id\"", "\"reference\"");
-    operator.run(FINISH, 1, &["idgen migrate adopt users --reference visits.user_id"]);
+    let advice = match operator.database.address.starts_with("sqlite") {
+        true => "idgen migrate forget users",
+        false => "idgen migrate adopt users --reference visits.user_id",
+    };
+    operator.run(FINISH, 1, &[advice]);
 
     operator.write(&asking);
     operator.answer("\"visits.user_id\"", "\"keep-old-ids\"");
     operator.run(FINISH, 0, &["users: finished", "visits.user_id"]);
 }
 
-on_every_engine!(two_tables_take_three_commands, the_last_gate_adds_its_question_to_the_file);
+/// Without views, the first deployment leaves the column under another name.
+fn one_file_serves_two_deployments_that_share_a_column(database: fn() -> Database) {
+    let rows = rows(1..=20, |id| format!("'{}', {id}", if id <= 3 { "Team" } else { "User" }));
+    let watchers = format!(
+        "CREATE TABLE watchers (watchable_type VARCHAR(9), watchable_id INT); \
+         INSERT INTO watchers VALUES {rows}"
+    );
+    let teams = "CREATE TABLE teams (id INT PRIMARY KEY); INSERT INTO teams VALUES (1), (2), (3)";
+    let posts = table_of_ids("posts", "create_uid");
+    let operator =
+        Operator::new(database(), &format!("{}; {watchers}; {teams}; {posts}", users(20)));
+
+    operator.write(
+        "[views]\nused = false\n\
+         [migration.users.columns]\n\"watchers.watchable_id:watchable_type=User\" = \"reference\"\n\
+         \"posts.create_uid\" = \"reference\"\n\"teams.id\" = \"dismiss\"\n\
+         [migration.teams.columns]\n\"posts.create_uid\" = \"dismiss\"\n",
+    );
+    operator.run(&format!("{PREPARE} --suffix _2 --accept column-order"), 0, &[]);
+    operator.run(FINISH, 0, &[]);
+
+    operator.run("plan teams --to snowflake --accept column-order --accept shared-ids", 0, &[]);
+    assert_eq!(operator.questions(), ["\"watchers.watchable_id_2:watchable_type=Team\""]);
+
+    // An answer from before the first deployment has the former name.
+    let question = "watchable_id_2:watchable_type=Team\" = \"?\"";
+    let answer = "watchable_id:watchable_type=Team\" = \"reference\"";
+    operator.write(&operator.text().replace(question, answer));
+    operator.run("prepare teams --to snowflake", 0, &[]);
+    operator.run("finish teams --yes --quiet 0s", 0, &[]);
+
+    let join = "watchers JOIN teams ON id_new = watchable_id_2_new AND watchable_type = 'Team'";
+    assert_eq!(operator.database.number(&format!("SELECT count(*) FROM {join}")), 3);
+}
+
+on_every_engine!(
+    two_tables_take_three_commands,
+    one_file_serves_two_deployments_that_share_a_column,
+    the_last_gate_adds_its_question_to_the_file
+);
 
 #[test]
 fn plan_adds_questions_and_keeps_answers_and_comments() {
@@ -259,6 +302,44 @@ fn finish_refuses_a_migration_that_is_not_prepared() {
     operator.run(FINISH, 1, &["is only at planned", "idgen migrate prepare users --to snowflake"]);
     operator.run(PREPARE, 0, &[]);
     operator.run(FINISH, 0, &["users: finished"]);
+}
+
+#[test]
+fn a_reference_to_one_table_is_no_question_for_the_others() {
+    let teams = users(20).replace("users", "teams");
+    let schema = format!("{}; {teams}; {}", users(20), table_of_ids("posts", "create_uid"));
+    let operator = Operator::on_sqlite(&schema);
+
+    operator.write("[migration.users.columns]\n\"*.create_uid\" = \"reference\"\n");
+    operator.run("plan teams users --to uuid-v7", 0, &[]);
+    assert!(
+        !operator.questions().iter().any(|key| key.contains("create_uid")),
+        "{}",
+        operator.text()
+    );
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn a_second_schema_of_views_raises_no_question_about_the_first() {
+    let schema = "CREATE TABLE users (id serial PRIMARY KEY); \
+        CREATE TABLE issues (id serial PRIMARY KEY, user_id int REFERENCES users); \
+        CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql SET search_path = public AS $$ \
+            BEGIN PERFORM id FROM issues WHERE id = NEW.id; RETURN NULL; END $$; \
+        CREATE TRIGGER announce AFTER INSERT ON issues FOR EACH ROW EXECUTE FUNCTION announce()";
+    let operator = Operator::new(on_server("IDGEN_TEST_POSTGRES"), schema);
+    let flags = "--to uuid-v7 --accept column-order";
+
+    operator.write("[views]\nused = true\n");
+    operator.database.start("issues --to uuid-v7");
+    operator.run(&format!("prepare users {flags}"), 0, &[]);
+    let advice = "idgen migrate prepare users issues --to uuid-v7";
+    operator.run("finish users issues --yes", 1, &["issues is only at planned", advice]);
+
+    operator.write("[views]\nused = true\nschema = \"later\"\n");
+    operator.run(&format!("prepare users issues {flags}"), 0, &[]);
+    let finish = "finish users issues --yes --quiet 0s";
+    assert!(!operator.run(finish, 1, &["trigger announce"]).contains("new names"));
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::session::Session;
 
 /// The comment of a schema of views begins with this, and ends with the JSON of its `Contents`.
 // Stored text: `views` and the gates recognise their schemas by it.
-const MARK: &str = "idgen migrate views, format 1: ";
+pub(super) const MARK: &str = "idgen migrate views, format 1: ";
 
 pub(super) fn comment(contents: &Contents) -> Result<String, Error> {
     let json = serde_json::to_string(contents).map_err(|error| Error::Kept(error.to_string()))?;

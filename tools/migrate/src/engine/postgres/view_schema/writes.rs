@@ -1,6 +1,7 @@
 //! Prepares a migration for writes through the views, and finds the app's objects that would mix
 //! old and new ids.
 
+use super::record::MARK;
 use crate::check::{APP_VIEWS, READERS};
 use crate::engine::conditions::Stage;
 use crate::engine::postgres::names::{literals, view_function, view_positions};
@@ -101,6 +102,7 @@ pub(super) async fn mixing_objects(
          JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
          JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN' \
          JOIN pg_class c ON c.oid = w.ev_class WHERE c.relnamespace::regnamespace::text <> '{SCHEMA}' AND ({}) \
+         AND NOT starts_with(coalesce(obj_description(c.relnamespace, 'pg_namespace'), ''), '{MARK}') \
          AND to_regclass(quote_ident({}) || '.' || quote_ident(c.relname)) IS NULL ORDER BY 1",
         old_columns.collect::<Vec<_>>().join(" OR "),
         Postgres.literal(schema)

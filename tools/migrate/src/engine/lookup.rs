@@ -4,13 +4,12 @@
 //! The view reads the migrated table from `verified` on. The last phase points it to the mapping
 //! table, before it drops the old ids.
 //!
-//! **Invariant:** the view never prevents dropping a column or a table, because earlier releases
-//! and users' scripts would not know to drop the view first. PostgreSQL refuses to drop what a view
+//! **Invariant:** the view never prevents dropping a column or a table, because other
+//! programs would not know to drop the view first. PostgreSQL refuses to drop what a view
 //! reads directly, so there the view reads a function of the same name.
 
 use super::{Dialect, Step, dialect, mapping};
 use crate::check::LOOKUP;
-use crate::schema::keys::LACKS_VIEW_RIGHTS;
 use crate::schema::{Finding, Plan, suffixed};
 use crate::session::Session;
 
@@ -28,7 +27,7 @@ pub(crate) fn view_of(sql: &dyn Dialect, migration: &str) -> String {
 
 /// Whether the migration has the view.
 pub(crate) fn is_offered(plan: &Plan) -> bool {
-    !plan.widens() && !plan.has(LACKS_VIEW_RIGHTS)
+    !plan.widens() && !plan.details.lacks_view_rights
 }
 
 /// Returns a warning if an earlier migration with this name has left its view.

@@ -3,7 +3,7 @@
 
 use super::adopting::Adopting;
 use super::expected::Expected;
-use super::reader::{Answer, Dependents};
+use super::reader::{Answer, Dependents, Loss};
 use super::step::Step;
 use super::table_copies::TableCopies;
 use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Index, Plan, Repair};
@@ -14,6 +14,17 @@ use crate::{Error, Phase};
 /// The title of the step of [`Method::complete_keys`].
 pub(super) const COMPLETING_KEYS: &str =
     "give ids to the rows that were inserted without a trigger";
+
+/// Something that a running migration may lack: see `refit.rs`.
+#[derive(Clone, Copy)]
+pub(crate) enum Fitting {
+    /// The placeholder defaults that let an INSERT omit an id, and the triggers that recognise them.
+    Blanks,
+    /// The bounds with which a narrow sequence continues with negative numbers.
+    WrappingSequence,
+    /// The view that leads from old to new ids.
+    LookupView,
+}
 
 /// The findings and the steps of one kind of migration on one engine. [`Plan::method`] chooses it.
 pub(crate) trait Method: Sync {
@@ -59,6 +70,11 @@ pub(crate) trait Method: Sync {
     /// Lists the app's objects that depend on the old columns.
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents>;
 
+    /// Lists the app's objects that are lost with the old columns.
+    fn losses<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Lists the sequences that must be widened together with the key.
     fn counters<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
@@ -70,6 +86,11 @@ pub(crate) trait Method: Sync {
     /// Returns the steps that roll the phase `from` back.
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error>;
 
+    /// Returns the steps that add a fitting to a migration in `phase`, if the engine has it.
+    fn fit(&self, _plan: &Plan, _fitting: Fitting, _phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
     /// Returns the steps that come before those of the last phase, and destroy nothing. If the last
     /// phase does not follow, the next rollback undoes them.
     fn prepare_end(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
@@ -77,8 +98,7 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that give triggers to all tables that still have old ids, when an
-    /// interrupted last phase is resumed. Triggers can be missing because the app has dropped them
-    /// in the meantime, or because an early release of idgen began that phase by dropping them.
+    /// interrupted last phase is resumed. The app may have dropped some in the meantime.
     fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
     }

@@ -31,6 +31,7 @@ mod on_update;
 mod postgres;
 mod programs;
 mod reader;
+mod refit;
 mod rehearsing;
 mod repairing;
 mod row_locations;
@@ -53,24 +54,16 @@ use method::Method;
 pub(crate) use mismatch::Mismatch;
 pub(crate) use numbers::{Grant, KeyRange};
 pub(crate) use programs::column_counts;
-pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD, UNREAD};
+pub(crate) use reader::{Fate, Loss, RECREATED, SAFEGUARD, UNREAD};
 pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;
 pub use step::{Lock, Step, Work};
 pub(crate) use storage_classes::{ChangedValues, StorageClasses};
 
-// `store/pinned.rs` pins the stored names of each engine's keys.
-#[cfg(test)]
-#[cfg(all(feature = "postgres", feature = "mysql", feature = "sqlite"))]
-pub(crate) use {
-    mariadb::keys as mariadb_keys, postgres::keys as postgres_keys, sqlite::keys as sqlite_keys,
-};
-
-use reader::Firing;
 use table_copies::TableCopies;
 
-use crate::schema::{Plan, Repair};
+use crate::schema::{Goal, Plan, Question, Repair};
 use crate::session::{Engine, Session};
 use crate::{Error, Phase};
 
@@ -78,9 +71,10 @@ impl Plan {
     /// Returns the code for this plan's kind of migration on its engine.
     pub(crate) fn method(&self) -> &'static dyn Method {
         let sql = dialect(self.engine);
-        match sql.wider_key() {
-            Some(wider_key) if self.widens() => wider_key,
-            _ => sql.new_ids(),
+        match self.goal() {
+            Goal::NewIds => sql.new_ids(),
+            // The survey refuses a widening on an engine that has none.
+            Goal::Widening => sql.wider_key().unwrap_or(sql.new_ids()),
         }
     }
 
@@ -92,6 +86,7 @@ impl Plan {
             if to.is_destructive() { method.prepare_end(self, &lanes)? } else { Vec::new() };
 
         let mut entering = method.enter(self, &lanes, to)?;
+        entering.extend(refit::after_advance(self, to)?);
         if to == Phase::Verified {
             entering.extend(lookup::creating(self));
         }
@@ -105,6 +100,7 @@ impl Plan {
             steps.extend(lookup::dropping(self));
         }
         steps.extend(self.method().leave(self, &self.target.lanes()?, from)?);
+        steps.extend(refit::after_rollback(self, from)?);
         Ok(steps)
     }
 
@@ -123,7 +119,7 @@ impl Plan {
     pub(crate) async fn triggers_fired_by_backfill(
         &self,
         session: &mut Session,
-    ) -> Result<Vec<Firing>, Error> {
+    ) -> Result<Vec<Question>, Error> {
         match self.table_copies() {
             Some(_) => Ok(Vec::new()),
             None => dialect(self.engine).fired(session, self).await,

@@ -4,7 +4,6 @@
 
 use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::store::MigrationState;
@@ -26,7 +25,7 @@ pub(super) async fn sequence_numbers_as_new_ids(
     let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);
     let has_numbers = new.kind == Kind::Integer && key.column.kind == Kind::Integer;
-    if !plan.has(VIEW_SCHEMA) || !key.column.is_counted() || !has_numbers {
+    if plan.details.view_schema.is_none() || !key.column.is_counted() || !has_numbers {
         return Ok(None);
     }
 
@@ -82,7 +81,7 @@ pub(super) async fn migrations_needing_old_ids(
 }
 
 /// Returns a failed check if another migration has begun to change tables that only one of the two
-/// may use. This can happen because earlier releases of idgen allowed both migrations to start.
+/// may use.
 pub(super) async fn conflicting_migration(
     session: &mut Session,
     plan: &Plan,

@@ -8,6 +8,7 @@ use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::Direction;
 use crate::engine::{lookup, mapping};
 use crate::options::Options;
+use crate::schema::Part;
 use crate::schema::{Plan, Role};
 use crate::session::Session;
 use crate::store::{Forgotten, Note};
@@ -55,7 +56,7 @@ impl Migration {
     ///
     /// # Errors
     /// - [`Error::Unknown`] if no such migration has ended, or its mapping was dropped.
-    /// - [`Error::Kept`] if a release before 0.1.8 has forgotten it, and so has not kept its plan.
+    /// - [`Error::Kept`] if it was forgotten without its plan.
     /// - Otherwise as for [`repair_script`](Self::repair_script).
     pub async fn repair_script_after_forget(
         address: &str,
@@ -104,6 +105,7 @@ impl Migration {
         occasion: Occasion,
     ) -> Result<Vec<String>, Error> {
         let Some(pairs) = self.mapping().await? else { return Ok(Vec::new()) };
+        self.state.plan.check_part(Part::Roles)?;
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
 

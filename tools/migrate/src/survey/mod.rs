@@ -52,9 +52,9 @@ use order::find_order;
 use rows::count_and_check_rows;
 
 use crate::Error;
-use crate::check::{COLUMN_ORDER, DEPENDENTS, ON_UPDATE, ORM, REUSE, SHARED_IDS, ZONE};
+use crate::check::{DEPENDENTS, ZONE};
 use crate::engine::{column_counts, lookup};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
+use crate::schema::{Catalog, Column, Finding, Goal, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
 
@@ -175,13 +175,14 @@ pub async fn survey_with(
     if let Some(name) = &wish.zone {
         zone::declare(session, &mut plan, name).await?;
     }
-    if plan.widens() {
-        widening::check(session, &plan, wish).await?;
-    } else {
-        let columns: Vec<_> = catalog.columns_of(root).collect();
-        let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
-        plan.order = order;
-        time_column_findings.extend(findings);
+    match plan.goal() {
+        Goal::NewIds => {
+            let columns: Vec<_> = catalog.columns_of(root).collect();
+            let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
+            plan.order = order;
+            time_column_findings.extend(findings);
+        }
+        Goal::Widening => widening::check(session, &plan, wish).await?,
     }
     zone::check_applies(&plan)?;
     if let Some(question) = zone::question(session, &plan).await? {
@@ -218,8 +219,8 @@ pub async fn survey_with(
     let failing = column_counts(session, &plan).await?;
     plan.findings.extend(failing.into_iter().map(Finding::care));
     add_dependent_findings(session, &mut plan).await?;
-    for fired in plan.triggers_fired_by_backfill(session).await? {
-        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+    for question in plan.triggers_fired_by_backfill(session).await? {
+        plan.ask(question);
     }
 
     // Collect the findings about the rows.
@@ -232,17 +233,17 @@ pub async fn survey_with(
     plan.findings.extend(left.into_iter().chain(cheaper));
     plan.findings.extend(frameworks::rails_to_do(&catalog, &plan));
     for question in frameworks::questions(&catalog, &plan) {
-        plan.ask(ORM, question);
+        plan.ask(question);
     }
     // This role may not be allowed to read the audit trail. The first gate then asks.
     if let Ok(Some(question)) = reuse::question(session, &plan).await {
-        plan.ask(REUSE, question);
+        plan.ask(question);
     }
     if let Ok(Some(question)) = shared_ids::question(session, &catalog, &plan).await {
-        plan.ask(SHARED_IDS, question);
+        plan.ask(question);
     }
     if let Some(question) = column_order::question(&catalog, &plan) {
-        plan.ask(COLUMN_ORDER, question);
+        plan.ask(question);
     }
     plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;

@@ -8,7 +8,8 @@ use idgen_core::UnixTime;
 
 use crate::check::{Check, OVERLAP};
 use crate::engine::dialect;
-use crate::schema::{Kind, Plan, ROOT};
+use crate::object::Object;
+use crate::schema::{Kind, Plan, Question, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, millis, plural};
@@ -70,8 +71,8 @@ fn first_millis_above(lanes: &Lanes, number: u128) -> i64 {
     whole.saturating_add(i64::from(UnixTime::from_millis(whole) < start))
 }
 
-/// Returns a check if some row's new id is the old id of another. That happens with very large keys, and in
-/// the plans of earlier releases.
+/// Returns a check if some row's new id is the old id of another. That happens with very large keys, and
+/// if a plan lets old rows begin at the epoch.
 pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, ROOT);
@@ -92,9 +93,10 @@ pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<C
         rows = plural::rows(count),
         table = plan.root().name,
         have = plural::form(count, "has", "have"),
-        start_again = plan.goal().starting_again
+        start_again = plan.wording().starting_again
     );
-    Ok(Some(Check::new(OVERLAP, plan.is_answered(OVERLAP, &found), found)))
+    let question = Question::new(OVERLAP, Object::Migration, found);
+    Ok(Some(Check { open: plan.is_answered(&question), ..question.into_check() }))
 }
 
 #[cfg(test)]

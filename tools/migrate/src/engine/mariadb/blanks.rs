@@ -12,7 +12,6 @@
 //! blank.
 
 use super::alter::{INSTANT, brief_step};
-use super::keys::ADDED_CLAUSES;
 use super::lookup::has_column;
 use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
@@ -51,7 +50,8 @@ fn for_old_id(column: &Column) -> Option<String> {
 pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
     if column.name == carrier.new {
         // This property holds the clauses that the operator has added to the column.
-        let added = plan.text_of(ADDED_CLAUSES.of(carrier.table, &carrier.new));
+        let added =
+            plan.mariadb.tables[carrier.table].columns[&carrier.new].added_clauses.as_deref();
         return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
     }
 
@@ -105,8 +105,7 @@ pub(super) fn set_on_old_columns(plan: &Plan, carriers: &[Carrier]) -> Vec<Step>
     carriers.iter().filter_map(step).collect()
 }
 
-/// Returns the steps that give each NOT NULL new column its blank. This is needed for migrations
-/// that were begun by the first release, which set no such default.
+/// Returns the steps that give each NOT NULL new column its blank.
 pub(super) fn set_on_new_columns(plan: &Plan) -> Vec<Step> {
     let carriers = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
     carriers.map(|carrier| set(plan, carrier.table, &carrier.new, &for_new_id(plan))).collect()

@@ -1,8 +1,4 @@
 //! Reads the schema from the information schema.
-//!
-//! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
-//! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
-//! compare them with a fresh catalog.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +7,10 @@ use serde::Deserialize;
 use super::bounds::has_order;
 use super::{Dialect, MariaDb};
 use crate::Error;
-use crate::check::{LOST, OUTSIDE};
+use crate::check::OUTSIDE;
 use crate::schema::{
-    Catalog, Column, FoundIndex, FoundReference, Kind, Table, TableId, UnsupportedFeature,
+    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Oddity, Table, TableId,
+    UnsupportedFeature,
 };
 use crate::session::Session;
 
@@ -104,13 +101,13 @@ struct IndexRow {
 
 impl IndexRow {
     /// What keeps the index from being copied to the new ids: see [`FoundIndex::odd`].
-    fn unsupported_feature(&self) -> Option<&'static str> {
+    fn unsupported_feature(&self) -> Option<Oddity> {
         if self.has_expression {
-            Some("is of an expression")
+            Some(Oddity::Expression)
         } else if self.has_other_type {
-            Some("is no B-tree")
+            Some(Oddity::NotBTree)
         } else if self.has_prefix {
-            Some("is of parts of columns")
+            Some(Oddity::Prefix)
         } else {
             None
         }
@@ -276,10 +273,10 @@ async fn read_indexes(
                  ascending",
                 catalog.tables[table].name
             );
-            catalog.unsupported.push(UnsupportedFeature {
+            catalog.lossy_indexes.push(LossyIndex {
                 table,
+                name: name.clone(),
                 columns: columns.clone(),
-                name: LOST,
                 what,
             });
         }

@@ -10,10 +10,9 @@ use super::{
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::engine::method::Method;
+use crate::engine::method::{Fitting, Method};
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::keys::{IS_MYSQL, LACKS_VIEW_RIGHTS};
 use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -44,7 +43,7 @@ impl Method for NewIds {
             plan.findings.extend(full);
 
             server::refresh(session, plan).await?;
-            if plan.has(LACKS_VIEW_RIGHTS) {
+            if plan.details.lacks_view_rights {
                 plan.findings.push(Finding::care(
                     "this user lacks the CREATE VIEW privilege: grant it before the phase verified, \
                      or apps get no lookup from old to new ids",
@@ -96,11 +95,12 @@ impl Method for NewIds {
             Phase::Constrained => steps::constrain(plan, lanes)?,
             // If the old key stays, the migration ends here, so the backfill's index goes now.
             Phase::ReadingNew if plan.keep_key => {
-                [steps::repair_triggers(plan, lanes, to)?, steps::drop_order_index(plan)].concat()
+                [steps::take_over_triggers(plan, lanes, to)?, steps::drop_order_index(plan)]
+                    .concat()
             }
             Phase::Swapped => steps::swap(plan, lanes)?,
             Phase::Contracted => contract(plan, lanes)?,
-            _ => steps::repair_triggers(plan, lanes, to)?,
+            _ => steps::take_over_triggers(plan, lanes, to)?,
         }))
     }
 
@@ -109,15 +109,25 @@ impl Method for NewIds {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => steps::undo_constrain(plan, lanes)?,
             Phase::ReadingNew if plan.keep_key => {
-                [steps::repair_triggers(plan, lanes, from)?, steps::create_order_index(plan)]
+                [steps::take_over_triggers(plan, lanes, from)?, steps::create_order_index(plan)]
                     .concat()
             }
             Phase::Swapped => steps::swap_back(plan, lanes)?,
             Phase::OldWritesStopped => {
-                [vec![mapping::discard(plan)], steps::repair_triggers(plan, lanes, from)?].concat()
+                [vec![mapping::discard(plan)], steps::take_over_triggers(plan, lanes, from)?]
+                    .concat()
             }
-            _ => steps::repair_triggers(plan, lanes, from)?,
+            _ => steps::take_over_triggers(plan, lanes, from)?,
         }))
+    }
+
+    fn fit(&self, plan: &Plan, fitting: Fitting, phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match fitting {
+            Fitting::Blanks => {
+                mark_blocking_steps(steps::add_blanks(plan, &plan.target.lanes()?, phase)?)
+            }
+            Fitting::WrappingSequence | Fitting::LookupView => Vec::new(),
+        })
     }
 
     fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
@@ -207,7 +217,7 @@ pub(super) fn lock_tables_breakage(plan: &Plan) -> Option<Breakage> {
     let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
         FLUSH TABLES first";
     let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
-    if plan.has(IS_MYSQL) { None } else { Some(breakage) }
+    if plan.mariadb.is_mysql { None } else { Some(breakage) }
 }
 
 #[cfg(test)]

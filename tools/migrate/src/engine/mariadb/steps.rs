@@ -9,43 +9,44 @@ use super::alter::{
 };
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
 use super::indexes::{change_primary_key, create_index, drop_index, drop_index_named};
-use super::keys::{COPIES_UNKNOWN, LACKS_BLANKS, OTHER_DEFINER};
 use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Index, Plan, Reference};
+use crate::schema::{Carrier, Index, Part, Plan, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
-/// Returns the steps that repair the triggers and column defaults. Usually there are none. A repair
-/// is needed in two cases:
-///
-/// - Another database user began the migration. Triggers run as the user that created them, and
-///   that user may have been dropped. So the triggers are recreated as the current user.
-/// - idgen's first release began the migration. That release did not set the column defaults that
-///   let an INSERT omit an id (see `blanks`), so they are added.
-pub(super) fn repair_triggers(
+/// Returns the steps that create the triggers again, if another database user has created them.
+/// Triggers run as that user, who may have been dropped.
+pub(super) fn take_over_triggers(
     plan: &Plan,
     lanes: &Lanes,
     phase: Phase,
 ) -> Result<Vec<Step>, Error> {
-    let lacks_blanks = phase >= Phase::Constrained
-        && (0..plan.tables.len()).any(|table| plan.has(LACKS_BLANKS.of(table)));
-    if !plan.has(OTHER_DEFINER) && !lacks_blanks {
+    if !plan.mariadb.has_other_definer {
         return Ok(Vec::new());
     }
 
+    plan.check_part(Part::Triggers)?;
+    switch_triggers(plan, lanes, Stage::of(phase))
+}
+
+/// Returns the steps that give the columns their blanks, after triggers that recognise those.
+pub(super) fn add_blanks(plan: &Plan, lanes: &Lanes, phase: Phase) -> Result<Vec<Step>, Error> {
+    plan.check_part(Part::Triggers)?;
     let stage = Stage::of(phase);
-    let mut steps = switch_triggers(plan, lanes, stage)?;
-    if lacks_blanks {
-        // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
-        let carriers =
-            if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
-        steps.extend(blanks::set_on_old_columns(plan, carriers));
-        steps.extend(blanks::set_on_new_columns(plan));
-    }
+    let mut steps = match plan.mariadb.has_other_definer {
+        // `take_over_triggers` has just created them.
+        true => Vec::new(),
+        false => switch_triggers(plan, lanes, stage)?,
+    };
+
+    // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
+    let carriers = if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
+    steps.extend(blanks::set_on_old_columns(plan, carriers));
+    steps.extend(blanks::set_on_new_columns(plan));
     Ok(steps)
 }
 
@@ -90,7 +91,7 @@ pub(super) fn add_columns<'a>(
     let added = carriers.into_iter().map(add).collect();
 
     let title = title_with_table("add columns to", plan, table);
-    match plan.has(COPIES_UNKNOWN) {
+    match plan.mariadb.are_copies_unknown {
         // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
         // table to add a column. So allow a copy. The server still avoids it if it can.
         true => {

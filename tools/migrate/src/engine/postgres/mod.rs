@@ -1,9 +1,9 @@
 //! The SQL and the migration steps for PostgreSQL.
 
 mod adopting;
-mod app_object;
 mod app_triggers;
 mod app_views;
+mod breakages;
 mod catalog;
 mod checks;
 mod clearing;
@@ -20,7 +20,6 @@ mod firing_order;
 mod generated;
 mod indexes;
 mod key_default;
-pub(crate) mod keys;
 mod late;
 mod locks;
 mod logical;
@@ -128,8 +127,8 @@ static FACTS: Facts = Facts {
 };
 
 impl Dialect for Postgres {
-    /// Parsed text: the name of such a function, and the arithmetic in its source, which is the same in
-    /// every release (`idgen/src/sql/postgres.rs`).
+    /// Parsed text: the name of such a function, and the arithmetic in its source, as
+    /// `idgen sql` writes them (`idgen/src/sql/postgres.rs`).
     fn id_functions(&self, lanes: &Lanes, [first, second]: [u64; 2]) -> Option<String> {
         let base = lanes.timebase();
         Some(format!(

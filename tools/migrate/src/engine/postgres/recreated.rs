@@ -7,7 +7,6 @@
 //! names, recreates the objects, and renames the columns back. PostgreSQL updates the objects for
 //! that rename by itself. In a widening, the columns simply keep the old names.
 
-use super::app_object::{RECREATED_OBJECTS, Recreated};
 use super::meaning::Meaning;
 use super::{Dialect, Postgres, app_triggers, app_views, digest, locks, trial};
 use crate::Error;
@@ -15,13 +14,13 @@ use crate::check::DEPENDENTS;
 use crate::engine::expected::Expected;
 use crate::engine::reader::Dependents;
 use crate::engine::{RECREATED, SAFEGUARD, Step, programs};
-use crate::schema::{Carrier, Column, Kind, Plan};
+use crate::schema::postgres::Recreated;
+use crate::schema::{Carrier, Column, Goal, Kind, Plan};
 use crate::session::Session;
 
 /// Lists the objects. Each comes after those that it needs.
 pub(super) fn objects_in(plan: &Plan) -> Vec<Recreated> {
-    // `refresh` writes the property before each command, and leaves it out if the list is empty.
-    plan.json_of(RECREATED_OBJECTS).unwrap_or_default()
+    plan.postgres.recreated.clone()
 }
 
 /// Reads the objects again, and stores them in the plan.
@@ -31,7 +30,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     if !plan.keep_key {
         found.extend(app_views::read(session, plan, &mut meaning).await?);
     }
-    plan.set_list(RECREATED_OBJECTS, found)
+    plan.postgres.recreated = found;
+    Ok(())
 }
 
 /// Describes each object, and lists the routines that read ids through a view.
@@ -52,10 +52,13 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dep
                      recreates it with its indexes, and refresh it afterwards"
                 ),
             ),
-            None if plan.widens() => {
-                (RECREATED.into(), format!("the last phase recreates {what} on the wide columns"))
+            None => {
+                let columns = match plan.goal() {
+                    Goal::NewIds => "the new ids",
+                    Goal::Widening => "the wide columns",
+                };
+                (RECREATED.into(), format!("the last phase recreates {what} on {columns}"))
             }
-            None => (RECREATED.into(), format!("the last phase recreates {what} on the new ids")),
         });
 
         // The operator need not act on a warning that the phase `constrained` resolves.
@@ -93,9 +96,9 @@ async fn readers_of_views(
     if of_views.carriers.is_empty() {
         return Ok(Vec::new());
     }
-    match plan.widens() {
-        true => programs::narrow_readers(session, &of_views, &[]).await,
-        false => programs::readers(session, &of_views, &[]).await,
+    match plan.goal() {
+        Goal::NewIds => programs::readers(session, &of_views, &[]).await,
+        Goal::Widening => programs::narrow_readers(session, &of_views, &[]).await,
     }
 }
 
@@ -119,7 +122,10 @@ pub(super) fn lock_and_recreate_around(plan: &Plan, needed: &[Expected], mut ste
     }
 
     // The objects' SQL names the old columns. In a widening, the new ones have those names by now.
-    let borrowing_old_names = if plan.widens() { &[][..] } else { &plan.carriers };
+    let borrowing_old_names = match plan.goal() {
+        Goal::NewIds => &plan.carriers,
+        Goal::Widening => &[][..],
+    };
     for carrier in borrowing_old_names {
         sql.push(Postgres.rename_statement(plan, carrier));
     }

@@ -7,9 +7,8 @@ use crate::engine::postgres::names::{literals, view_function, view_positions};
 use crate::engine::postgres::partitions::tree_of;
 use crate::engine::postgres::{Postgres, SCHEMA, next, steps};
 use crate::engine::viewing::{Hazard, Running};
-use crate::engine::{Dialect, Step, lookup};
+use crate::engine::{Dialect, Step, refit};
 use crate::schema::Plan;
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::target::Target;
 use crate::{Error, Phase};
@@ -20,7 +19,7 @@ pub(super) fn prepare(
     schema: &str,
 ) -> Result<Vec<Step>, Error> {
     let mut plan = plan.clone();
-    plan.set_text(VIEW_SCHEMA, Some(schema.into()));
+    plan.details.view_schema = Some(schema.into());
 
     // Before the swap, writes through the views need further triggers: see `clearing`.
     let mut steps = match *phase < Phase::Swapped {
@@ -28,13 +27,7 @@ pub(super) fn prepare(
         false => Vec::new(),
     };
 
-    // For compatibility: earlier releases did not create the lookup view in the phase `verified`.
-    let title = format!("create {}", lookup::view(&plan));
-    let exists = format!(
-        "SELECT 1 WHERE to_regclass({}) IS NOT NULL",
-        Postgres.literal(&lookup::view(&plan))
-    );
-    steps.push(Step::unlocked(title, lookup::point_at_table(&plan)).unless(exists));
+    steps.extend(refit::before_views(&plan, *phase)?);
 
     if plan.key().column.default.is_some() {
         steps.push(Step::unlocked("create the default of the view's key", key_function(&plan)?));

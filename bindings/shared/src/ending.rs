@@ -3,13 +3,14 @@
 //! A runtime that shuts down drops its handles one after another. If each waited a second for the
 //! same unreachable store, a process with many handles would take that many seconds to exit.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::AnyGenerator;
 use idgen::lease::{Leased, PerProcess};
 use idgen::metrics::Meter;
+use idgen_fork::IgnorePoison;
 
 use crate::metrics;
 
@@ -69,5 +70,5 @@ impl Drop for Ending {
 }
 
 fn unreachable_stores() -> MutexGuard<'static, Vec<(String, Duration)>> {
-    UNREACHABLE.here().lock().unwrap_or_else(PoisonError::into_inner)
+    UNREACHABLE.here().lock().ignore_poison()
 }

@@ -1,11 +1,11 @@
 //! The open handles of this process, which it closes when it exits.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use idgen::lease::PerProcess;
-use idgen_fork::Wakeup;
+use idgen_fork::{IgnorePoison, Wakeup};
 
 use crate::{Error, guard};
 
@@ -72,7 +72,7 @@ pub fn close_all() {
     let running = Arc::new(ended.wake_on_drop());
     let work = move || {
         let _running = running;
-        let next = || handles.lock().unwrap_or_else(PoisonError::into_inner).pop();
+        let next = || handles.lock().ignore_poison().pop();
         for handle in std::iter::from_fn(next).filter_map(|handle| handle.upgrade()) {
             // If closing fails, a node id expires and unused numbers become a gap.
             let _ = guard(move || handle.close());
@@ -101,5 +101,5 @@ extern "C" fn at_exit() {
 }
 
 fn open() -> MutexGuard<'static, Vec<Weak<dyn Close>>> {
-    OPEN.here().lock().unwrap_or_else(PoisonError::into_inner)
+    OPEN.here().lock().ignore_poison()
 }

@@ -11,10 +11,11 @@ use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 use idgen::lease::PerProcess;
+use idgen_fork::IgnorePoison;
 use once_cell::race::OnceBox;
 use tracing::field::Field;
 use tracing::subscriber::Interest;
@@ -89,7 +90,7 @@ pub(crate) fn subscribe() {
 }
 
 fn queue() -> MutexGuard<'static, Queue> {
-    QUEUE.here().0.lock().unwrap_or_else(PoisonError::into_inner)
+    QUEUE.here().0.lock().ignore_poison()
 }
 
 fn send(level: Level, message: String) {

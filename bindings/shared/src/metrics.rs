@@ -1,10 +1,11 @@
 //! The metrics of all handles and sequences of the process.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen::lease::PerProcess;
 use idgen::metrics::{Meter, Metrics, WatchedSequence};
+use idgen_fork::IgnorePoison;
 use once_cell::race::OnceBox;
 
 use crate::Environment;
@@ -57,7 +58,7 @@ pub(crate) fn close_sequence(sequence: &WatchedSequence) {
 }
 
 fn closed() -> MutexGuard<'static, Vec<String>> {
-    CLOSED.here().lock().unwrap_or_else(PoisonError::into_inner)
+    CLOSED.here().lock().ignore_poison()
 }
 
 pub(crate) fn of_process() -> &'static Metrics {

@@ -3,12 +3,12 @@
 use std::fmt;
 use std::pin::Pin;
 use std::sync::mpsc::{self, TryRecvError};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
-use idgen_fork::Wakeup;
+use idgen_fork::{IgnorePoison, Wakeup};
 
 use crate::{Environment, Error, Kind, guard};
 
@@ -120,7 +120,7 @@ async fn on_thread<T: Send + 'static>(job: Job<T>) -> Result<T, Error> {
     let waker_of_thread = Arc::clone(&waker);
     let run = move || {
         if sender.send(guard(job)).is_ok() {
-            let waker = waker_of_thread.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let waker = waker_of_thread.lock().ignore_poison().clone();
             waker.wake();
         }
     };
@@ -131,7 +131,7 @@ async fn on_thread<T: Send + 'static>(job: Job<T>) -> Result<T, Error> {
     let poll = move |context: &mut Context<'_>| {
         // Store the waker first. If the result arrives after the check below, the thread then wakes
         // this task.
-        waker.lock().unwrap_or_else(PoisonError::into_inner).clone_from(context.waker());
+        waker.lock().ignore_poison().clone_from(context.waker());
         match receiver.try_recv() {
             Ok(result) => Poll::Ready(result),
             Err(TryRecvError::Empty) => Poll::Pending,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
@@ -10,6 +10,7 @@ use idgen::lease::PerProcess;
 use idgen::metrics::WatchedSequence;
 use idgen::sequence::{self, Options, Sequences};
 use idgen::{ErrorKind, OpenError, Place};
+use idgen_fork::IgnorePoison;
 
 use crate::advice::Advice;
 use crate::exit::{Close, Listed};
@@ -233,7 +234,7 @@ impl Close for Shared {
         }
 
         // If this store has just failed, do not wait for it again.
-        let last = || LAST_FAILURE.here().lock().unwrap_or_else(PoisonError::into_inner);
+        let last = || LAST_FAILURE.here().lock().ignore_poison();
         if let Some((place, time, error)) = &*last()
             && *place == self.place
             && SystemClock.monotonic() < *time + FAILURE_LASTS

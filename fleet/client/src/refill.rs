@@ -9,11 +9,12 @@
 //! Each thread starts when it is first needed, and ends after a minute without work.
 
 use core::time::Duration;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
 use event_listener::Event;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::restore;
+use idgen_fork::IgnorePoison;
 
 use crate::buffer::Buffer;
 use crate::error::Error;
@@ -88,7 +89,7 @@ impl Refill {
     /// Locks the state, and empties the buffer if the process may be a restored snapshot.
     #[inline]
     pub(crate) fn lock(&self) -> MutexGuard<'_, Stock> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock().ignore_poison();
         let era = restore::era();
         if state.era != era {
             state.era = era;
@@ -163,7 +164,7 @@ impl Refill {
     }
 
     fn run_fetcher(&self) {
-        let mut rotation = self.rotation.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rotation = self.rotation.lock().ignore_poison();
         while let Some(count) = self.next_order() {
             let era = restore::era();
             let fetched = rotation.fetch(count);
@@ -245,7 +246,7 @@ impl Refill {
             }
 
             let woken = wake.wait_timeout(state, IDLE.min(alarm - now));
-            state = woken.unwrap_or_else(PoisonError::into_inner).0;
+            state = woken.ignore_poison().0;
         }
     }
 }

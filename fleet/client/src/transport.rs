@@ -2,9 +2,10 @@
 
 use core::convert::Infallible;
 use core::time::Duration;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 use idgen_lease::password::without_password;
 use serde_json::Value;
@@ -103,7 +104,7 @@ impl Transport {
     }
 
     pub(crate) fn contact(&self, server: usize) -> MutexGuard<'_, Contact> {
-        self.connections().contacts[server].lock().unwrap_or_else(PoisonError::into_inner)
+        self.connections().contacts[server].lock().ignore_poison()
     }
 
     /// Sends a request, and returns the body of a successful answer. The body may have up to

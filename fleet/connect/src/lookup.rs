@@ -10,11 +10,12 @@ use core::time::Duration;
 use std::collections::HashMap;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -114,7 +115,7 @@ pub async fn log_in_to_first<T, E: From<io::Error>, F: Future<Output = Result<T,
     log_in: impl Fn(TcpStream) -> F,
 ) -> Result<T, E> {
     let untried = Mutex::new(addresses.to_vec());
-    let untried = || untried.lock().unwrap_or_else(PoisonError::into_inner);
+    let untried = || untried.lock().ignore_poison();
     let attempt = || async {
         let candidates = untried().clone();
         let stream = connect_to_first(&candidates).await.inspect_err(|_| untried().clear())?;
@@ -166,7 +167,7 @@ pub(crate) fn as_ip_address(host: &str) -> Option<IpAddr> {
 }
 
 fn lookups() -> MutexGuard<'static, HashMap<String, Lookup>> {
-    LOOKUPS.here().lock().unwrap_or_else(PoisonError::into_inner)
+    LOOKUPS.here().lock().ignore_poison()
 }
 
 /// Returns the lookup that a new attempt to connect should use.

@@ -7,9 +7,10 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 
 use crate::clock::Now;
 use crate::envelope::{Dropped, MAX_DATAGRAM};
@@ -78,7 +79,7 @@ impl Running {
     /// Runs `action` on the protocol. Then sends the datagrams and reports the conflicts that it
     /// has caused.
     pub(crate) fn with<T>(&self, action: impl FnOnce(&mut Protocol, Now) -> T) -> T {
-        let mut protocol = self.protocol.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut protocol = self.protocol.lock().ignore_poison();
         let result = action(&mut protocol, Now::read());
 
         // Send under the lock, so that datagrams leave in the order of their replay counters. This

@@ -3,13 +3,15 @@
 //! Architecture invariant: all data behind these locks is stored in a [`PerProcess`]. A forked
 //! child could otherwise inherit a mutex that another thread had locked, and block on it forever.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
+
+use idgen_fork::IgnorePoison;
 
 pub use idgen_fork::PerProcess;
 
 /// Locks a mutex whose data stays valid if a thread panics.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock().ignore_poison()
 }
 
 #[cfg(all(test, unix))]

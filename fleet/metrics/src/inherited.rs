@@ -5,8 +5,9 @@
 //! A child starts from a copy that was not being changed.
 
 use core::convert::Infallible;
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Mutex, MutexGuard, RwLock};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 use crate::lock::lock;
@@ -46,13 +47,13 @@ impl<T: Clone + Default> Inherited<T> {
 
 impl<T> Guard<'_, T> {
     pub(crate) fn read<R>(&self, read: impl FnOnce(&T) -> R) -> R {
-        read(&self.values[0].read().unwrap_or_else(PoisonError::into_inner))
+        read(&self.values[0].read().ignore_poison())
     }
 
     /// Applies a change to both copies. It must have the same effect on each.
     pub(crate) fn update(&self, change: impl Fn(&mut T)) {
         for value in self.values {
-            change(&mut value.write().unwrap_or_else(PoisonError::into_inner));
+            change(&mut value.write().ignore_poison());
         }
     }
 }

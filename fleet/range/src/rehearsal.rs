@@ -1,9 +1,10 @@
 //! A view of a store that keeps all writes in memory, so that a command can be tried first.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::UnixTime;
+use idgen_fork::IgnorePoison;
 
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
@@ -22,7 +23,7 @@ impl Rehearsal {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock().ignore_poison()
     }
 }
 

@@ -3,8 +3,9 @@
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 const MAX_THREADS: usize = 4;
@@ -51,6 +52,6 @@ impl Workers {
     }
 
     fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }

@@ -7,9 +7,10 @@
 use core::cell::{Cell, OnceCell};
 use core::pin::pin;
 use core::time::Duration;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 
 use crate::answer::{Answer, Fault};
 
@@ -30,7 +31,7 @@ pub(crate) struct LastSuccess(Mutex<Duration>);
 
 impl LastSuccess {
     pub(crate) fn get(&self) -> Duration {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock().ignore_poison()
     }
 
     /// Runs a request to this store, and notes the time if it succeeds.
@@ -40,7 +41,7 @@ impl LastSuccess {
         });
 
         let answer = answer.await?;
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = SystemClock.monotonic();
+        *self.0.lock().ignore_poison() = SystemClock.monotonic();
         Ok(answer)
     }
 }
@@ -116,7 +117,7 @@ impl Request {
 
     /// Why the request has no connection, if an attempt to connect has failed.
     fn connect_error(&self) -> Option<ConnectError> {
-        self.connect_error.get()?.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.connect_error.get()?.lock().ignore_poison().clone()
     }
 }
 

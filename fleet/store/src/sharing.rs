@@ -1,11 +1,12 @@
 //! Gives all handles of a store in one process the same client, and so the same connection.
 
 use core::time::Duration;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use idgen_connect::Address;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::environment::Environment;
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 use crate::client::{Fault, StoreClient};
@@ -78,7 +79,7 @@ impl SharedClient {
     /// The client for a new handle with this address.
     pub(crate) fn for_address(address: &Address) -> Arc<Self> {
         let Some(key) = Key::of(address) else { return Arc::default() };
-        let mut clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = CLIENTS.here().lock().ignore_poison();
         clients.retain(|(_, client)| client.strong_count() > 0);
 
         for (existing_key, existing) in clients.iter() {
@@ -130,7 +131,7 @@ impl SharedClient {
     /// Limits how often the server is asked whether it is a replica. Returns `true`, and notes the
     /// time, if the caller may ask now.
     pub(crate) fn claim_role_check(&self) -> bool {
-        let mut asked = self.role_asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut asked = self.role_asked.lock().ignore_poison();
         let now = SystemClock.monotonic();
         let is_due = asked.is_none_or(|asked| now >= asked + ROLE_EVERY);
         if is_due {
@@ -164,7 +165,7 @@ impl SharedClient {
     }
 
     fn connected(&self) -> MutexGuard<'_, Option<Connected>> {
-        self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+        self.connected.lock().ignore_poison()
     }
 }
 
@@ -177,7 +178,7 @@ impl Drop for SharedClient {
 /// Ends the idle connections of all stores, for a process that exits without dropping its handles.
 #[doc(hidden)]
 pub fn quit_idle_connections() {
-    let clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
+    let clients = CLIENTS.here().lock().ignore_poison();
     let in_use: Vec<_> = clients.iter().filter_map(|(_, client)| client.upgrade()).collect();
     drop(clients);
     in_use.iter().for_each(|client| client.quit());

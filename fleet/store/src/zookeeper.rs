@@ -14,12 +14,13 @@ mod hosts;
 mod names;
 
 use core::time::Duration;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError};
 
 use futures_util::future::try_join_all;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
+use idgen_fork::IgnorePoison;
 use idgen_lease::Block;
 use idgen_lease::remote::ServerClock;
 use idgen_range::Entry as SequenceEntry;
@@ -103,7 +104,7 @@ impl ZooKeeper {
 
     /// The ACL of any other new node. It is the root's, so that all logins of the fleet can use it.
     fn child_acl(&self) -> Vec<Acl> {
-        let inherited_acl = self.inherited_acl.lock().unwrap_or_else(PoisonError::into_inner);
+        let inherited_acl = self.inherited_acl.lock().ignore_poison();
         inherited_acl.clone().unwrap_or_else(|| self.root_acl().to_vec())
     }
 
@@ -123,7 +124,7 @@ impl ZooKeeper {
             Err(error) => return Err(error.into()),
         };
 
-        *self.inherited_acl.lock().unwrap_or_else(PoisonError::into_inner) = inherited_acl;
+        *self.inherited_acl.lock().ignore_poison() = inherited_acl;
         Ok(stat)
     }
 
@@ -178,8 +179,7 @@ impl ZooKeeper {
     /// Updates the estimate of the server's clock from the time of a write, and returns that time.
     fn record_write_time(&self, stat: &Stat) -> UnixTime {
         let now = UnixTime::from_millis(stat.mtime);
-        *self.clock.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some(ServerClock::new(now, &SystemClock));
+        *self.clock.lock().ignore_poison() = Some(ServerClock::new(now, &SystemClock));
         now
     }
 
@@ -297,7 +297,7 @@ async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
 impl VersionedRecords for ZooKeeper {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let session = self.session().await?;
-        let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);
+        let clock = *self.clock.lock().ignore_poison();
         let Some(mut root) = self.read_root_and_cache_acl(&session).await? else {
             // The server is not prepared, and shows neither an identity nor its time.
             let now = SystemClock.wall();

@@ -18,12 +18,11 @@
 use core::ops::Range;
 use core::task::Waker;
 use std::collections::BTreeMap;
-use std::sync::PoisonError;
 #[cfg(not(loom))]
 use std::sync::{Mutex, MutexGuard};
 use std::vec::Vec;
 
-use idgen_fork::{PerProcess, era, generation};
+use idgen_fork::{IgnorePoison, PerProcess, era, generation};
 #[cfg(loom)]
 use loom::sync::{Mutex, MutexGuard};
 
@@ -124,7 +123,7 @@ impl Queue {
     }
 
     fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }
 

@@ -2,7 +2,9 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::{PoisonError, RwLock};
+use std::sync::RwLock;
+
+use idgen_fork::IgnorePoison;
 
 use super::{Error, Numbers, PublicIds};
 use crate::typed::{Entity, TypedId};
@@ -37,14 +39,14 @@ impl<S> PublicIds<S> {
     /// Installs these keys for [`Public`] to use for the entity with this prefix, replacing any
     /// earlier ones.
     pub fn install(&self) {
-        let mut all = INSTALLED.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = INSTALLED.write().ignore_poison();
         all.retain(|other| other.prefix != self.prefix);
         all.push(self.for_scheme());
     }
 }
 
 fn with_keys<E: Entity, T>(call: impl FnOnce(&PublicIds<Numbers>) -> T) -> Result<T, Error> {
-    let all = INSTALLED.read().unwrap_or_else(PoisonError::into_inner);
+    let all = INSTALLED.read().ignore_poison();
     all.iter().find(|ids| ids.prefix == E::PREFIX).map(call).ok_or(Error::NotInstalled(E::PREFIX))
 }
 

@@ -1,9 +1,11 @@
 //! A sequence that is open in a store, with its metrics.
 
 #[cfg(feature = "metrics")]
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+#[cfg(feature = "metrics")]
+use idgen_fork::IgnorePoison;
 use idgen_fork::Wakeup;
 #[cfg(feature = "metrics")]
 use idgen_metrics::{Metrics, WatchedSequence};
@@ -89,7 +91,7 @@ impl Stored {
 #[cfg(feature = "metrics")]
 impl MetricsSource {
     fn replace(&self, next: Option<WatchedSequence>) {
-        let mut watched = self.watched.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut watched = self.watched.lock().ignore_poison();
         if let Some(earlier) = std::mem::replace(&mut *watched, next) {
             earlier.close();
         }

@@ -3,10 +3,11 @@
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use idgen_core::layout::Parts;
 use idgen_core::{Inspection, Scheme, UnixTime};
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 /// An id whose scheme is chosen at run time, as returned by [`AnyIds`](crate::AnyIds). It is
@@ -160,7 +161,7 @@ impl serde::Serialize for AnyId {
 /// `Copy`. The process keeps one copy of each scheme.
 pub(super) fn interned(scheme: &Scheme) -> &'static Scheme {
     static SCHEMES: PerProcess<Mutex<Vec<&'static Scheme>>> = PerProcess::new();
-    let mut schemes = SCHEMES.here().lock().unwrap_or_else(PoisonError::into_inner);
+    let mut schemes = SCHEMES.here().lock().ignore_poison();
 
     if let Some(known) = schemes.iter().copied().find(|known| *known == scheme) {
         return known;

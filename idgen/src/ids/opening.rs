@@ -1,13 +1,14 @@
 //! `Opening`: the one path from a scheme to the running generator of an `Ids` or an `AnyIds`.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use idgen_core::blueprint::{Inlined, Method};
 use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::{IdScheme, Scheme};
+use idgen_fork::IgnorePoison;
 use idgen_lease::{Lease, LeaseError, PerProcess, Realm};
 
 use super::backend::{Backend, Observer};
@@ -190,5 +191,5 @@ impl Opening {
 /// Returns whether this process has not issued this warning before.
 fn is_new(warning: &str) -> bool {
     static GIVEN: PerProcess<Mutex<BTreeSet<String>>> = PerProcess::new();
-    GIVEN.here().lock().unwrap_or_else(PoisonError::into_inner).insert(warning.into())
+    GIVEN.here().lock().ignore_poison().insert(warning.into())
 }

@@ -6,9 +6,11 @@
 //!
 //! This also leaves alone an `unpark` that is meant for the caller's own code.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::task::Wake;
 use std::time::Duration;
+
+use crate::poison::IgnorePoison;
 
 /// Lets one thread sleep until another one wakes it. A wake-up that comes early ends the next wait.
 ///
@@ -42,18 +44,18 @@ impl Wakeup {
     /// Blocks until the next wake-up.
     pub fn wait(&self) {
         let waited = self.changed.wait_while(self.lock(), |is_woken| !*is_woken);
-        *waited.unwrap_or_else(PoisonError::into_inner) = false;
+        *waited.ignore_poison() = false;
     }
 
     /// Blocks until the next wake-up, or until `timeout` has passed.
     pub fn wait_timeout(&self, timeout: Duration) {
         let waited = self.changed.wait_timeout_while(self.lock(), timeout, |is_woken| !*is_woken);
-        let (mut is_woken, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        let (mut is_woken, _) = waited.ignore_poison();
         *is_woken = false;
     }
 
     fn lock(&self) -> MutexGuard<'_, bool> {
-        self.is_woken.lock().unwrap_or_else(PoisonError::into_inner)
+        self.is_woken.lock().ignore_poison()
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 use std::hint::black_box;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use idgen::generator::ErasedGenerator;
@@ -11,6 +11,7 @@ use idgen::random::{RandomSource, ScriptedRandom};
 use idgen::text::Form;
 use idgen::{AnyIds, GenerateError, Word};
 use idgen_bench::{Contender, look, on_threads, timed};
+use idgen_fork::IgnorePoison;
 
 /// Number of ids to write and read in each text form.
 const WORDS: usize = 1_024;
@@ -22,7 +23,7 @@ pub struct FirstError(Mutex<Option<String>>);
 impl FirstError {
     /// Returns the error's message, if there was an error.
     pub fn into_message(self) -> Option<String> {
-        self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+        self.0.into_inner().ignore_poison()
     }
 
     /// Keeps the compiler from optimising the result away, and records its error, if any.
@@ -36,7 +37,7 @@ impl FirstError {
 
     #[cold]
     fn note(&self, error: &dyn Display) {
-        let mut first = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first = self.0.lock().ignore_poison();
         first.get_or_insert_with(|| error.to_string());
     }
 }

@@ -11,9 +11,10 @@
 //! up neither its turns nor its rate.
 
 use std::num::NonZeroU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
@@ -147,7 +148,7 @@ impl LeaseRight {
 
     /// The seconds for which a refused start should pause: 1 to 5, and more if many are refused.
     pub(crate) fn pause_of_start(&self, now: Instant) -> u64 {
-        let mut until = self.paused_until.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut until = self.paused_until.lock().ignore_poison();
         let left = until.map_or(Duration::ZERO, |until| until.saturating_duration_since(now));
         *until = Some(now + (left + PAUSE_PER_START).min(LONGEST_PAUSE));
         (left.as_secs() + 1).min(LONGEST_PAUSE.as_secs())
@@ -199,7 +200,7 @@ impl Refusals {
     }
 
     fn tallies(&self) -> MutexGuard<'_, [Tally; COUNTED.len()]> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().ignore_poison()
     }
 }
 

@@ -2,11 +2,12 @@
 //! many times per second, so each subject is logged at most once per minute.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use idgen::Place;
 use idgen::input::excerpt;
+use idgen_fork::IgnorePoison;
 use idgen_range::Error;
 use tokio::time::Instant;
 use tracing::{error, warn};
@@ -101,6 +102,6 @@ impl FailureLog {
     }
 
     fn logged(&self) -> MutexGuard<'_, HashMap<Subject, Instant>> {
-        self.logged.lock().unwrap_or_else(PoisonError::into_inner)
+        self.logged.lock().ignore_poison()
     }
 }

@@ -5,9 +5,10 @@ use std::io::{self, Write as _};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, watch};
@@ -176,7 +177,7 @@ impl Connections {
     /// Evicts the oldest lingering connection if there are too many, and returns the eviction token
     /// for a new one.
     fn make_room(&self) -> CancellationToken {
-        let mut lingering = self.lingering.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lingering = self.lingering.lock().ignore_poison();
         if lingering.len() >= MAX_LINGERING {
             lingering.pop_front().inspect(CancellationToken::cancel);
         }

@@ -4,9 +4,10 @@
 //! find a replica that works. It must not spend them on a replica that is waiting for a failed
 //! store, so the lender shortens its waits during an outage.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use tokio::time::Instant;
 
 /// The store is failing if calls are running, but none has ended for this long. A borrower retries
@@ -49,7 +50,7 @@ impl Outage {
     }
 
     fn calls(&self) -> MutexGuard<'_, Calls> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().ignore_poison()
     }
 }
 

@@ -5,13 +5,14 @@
 //! and the rate limit.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use arc_swap::{ArcSwap, Guard};
 use idgen::Place;
 use idgen::gossip::Gossip;
 use idgen::lease::StoreError;
 use idgen::lease::remote::Lending;
+use idgen_fork::IgnorePoison;
 use idgen_metrics::{Metrics, Throughput};
 use idgen_range::{Sequence, Sequences, Status, Texts};
 use prometheus_client::collector::Collector;
@@ -275,7 +276,7 @@ impl Service {
     pub(crate) fn lending(&self) -> Option<Arc<Lending>> {
         let store = self.place.remote()?;
         let place = store.records().place();
-        let mut kept = self.lending.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.lending.lock().ignore_poison();
         kept.take_if(|(old, _)| *old != place);
         Some(Arc::clone(&kept.get_or_insert_with(|| (place, store.lending().into())).1))
     }

@@ -1,12 +1,13 @@
 //! The command `idgen-sim`: runs simulations with random faults, and reports a violated guarantee.
 
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use clap::Parser;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use idgen_fork::IgnorePoison;
 use idgen_sim::{Drill, Failure, Mutation, Place, Report, World};
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -100,7 +101,7 @@ fn many(arguments: &Arguments) -> Result<Report, Box<Failure>> {
                 while !ended.load(Ordering::Relaxed) {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
                     let lived = arguments.run(seed);
-                    let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut sum = sum.lock().ignore_poison();
                     match lived {
                         Ok(report) => {
                             sum.0.add(&report);
@@ -116,7 +117,7 @@ fn many(arguments: &Arguments) -> Result<Report, Box<Failure>> {
         }
     });
     progress.finish_and_clear();
-    let (report, failure) = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let (report, failure) = sum.into_inner().ignore_poison();
     failure.map_or(Ok(report), Err)
 }
 

@@ -2,10 +2,11 @@
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::Clock;
+use idgen_fork::IgnorePoison;
 
 /// The Unix time at which every simulation begins, in nanoseconds.
 const BEGIN: i128 = 1_700_000_000_000_000_000;
@@ -97,7 +98,7 @@ impl HostClock {
     }
 
     fn lock(&self) -> MutexGuard<'_, Wall> {
-        self.wall.lock().unwrap_or_else(PoisonError::into_inner)
+        self.wall.lock().ignore_poison()
     }
 }
 

@@ -2,10 +2,11 @@
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::thread::{self, ThreadId};
 
 use idgen_core::clock::Ticks;
+use idgen_fork::IgnorePoison;
 
 use crate::pause::Pause;
 
@@ -168,7 +169,7 @@ impl ScriptedTicks {
     /// Locks the script, and ignores poisoning. The lock is poisoned only after a panic during a
     /// wait. That panic is already reported, so a second one would add nothing.
     fn script(&self) -> MutexGuard<'_, Script> {
-        self.script.lock().unwrap_or_else(PoisonError::into_inner)
+        self.script.lock().ignore_poison()
     }
 }
 

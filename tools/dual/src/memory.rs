@@ -2,7 +2,9 @@
 
 use std::error::Error;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use idgen_fork::IgnorePoison;
 
 use crate::follower::Follower;
 use crate::{PhaseRecord, PhaseStore};
@@ -46,7 +48,7 @@ impl MemoryPhase {
     }
 
     fn lock(&self) -> MutexGuard<'_, PhaseRecord> {
-        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+        self.record.lock().ignore_poison()
     }
 }
 

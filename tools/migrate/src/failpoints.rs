@@ -2,7 +2,9 @@
 
 use std::fmt;
 use std::panic::RefUnwindSafe;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use idgen_fork::IgnorePoison;
 
 use crate::Error;
 
@@ -63,13 +65,13 @@ impl Failpoints {
     /// The names of the places that were passed, in order.
     #[must_use]
     pub fn passed(&self) -> Vec<String> {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.state.lock().ignore_poison();
         state.order.iter().map(|place| state.places[*place].clone()).collect()
     }
 
     pub(crate) fn pass(&self, place: String) -> Result<(), Error> {
         self.visit(&place);
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock().ignore_poison();
         if state.stop_at.is_some_and(|number| state.order.len() >= number) {
             return Err(Error::Failpoint(place));
         }

@@ -3,11 +3,12 @@
 //! Java's `Cleaner` would hold an object of ours, and with it the class loader and all its static
 //! fields. A handle in such a field would then keep its node id after each reload.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
 use idgen_binding::{Error, Kind};
+use idgen_fork::IgnorePoison;
 use jni::objects::{JClass, JObject};
 use jni::refs::Weak;
 use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str, sys};
@@ -73,5 +74,5 @@ fn pause(jvm: &JavaVM) {
 }
 
 fn owners() -> MutexGuard<'static, Owners> {
-    OWNERS.lock().unwrap_or_else(PoisonError::into_inner)
+    OWNERS.lock().ignore_poison()
 }

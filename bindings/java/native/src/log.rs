@@ -1,8 +1,9 @@
 //! Passes idgen's events to `System.Logger`.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use idgen_binding::log::{self, Level};
+use idgen_fork::IgnorePoison;
 use jni::objects::JClass;
 use jni::refs::Weak;
 use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str};
@@ -16,7 +17,7 @@ static CLASSES: Mutex<Vec<Weak<JClass<'static>>>> = Mutex::new(Vec::new());
 #[jni_mangle("idgen.Native")]
 pub fn connect_log(env: EnvUnowned<'_>, class: JClass<'_>) {
     run(env, |env| {
-        let mut classes = CLASSES.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut classes = CLASSES.lock().ignore_poison();
         classes.retain(|class| class.is_garbage_collected(env).is_ok_and(|is_gone| !is_gone));
         classes.push(env.new_weak_ref(class)?);
         log::connect(Level::Info, deliver);
@@ -45,7 +46,7 @@ fn deliver(level: Level, message: &str) {
 
     // If the logger throws, only this event is lost.
     let _: jni::errors::Result<()> = jvm.attach_current_thread_for_scope(|env| {
-        let classes = CLASSES.lock().unwrap_or_else(PoisonError::into_inner);
+        let classes = CLASSES.lock().ignore_poison();
         let newest = classes.iter().rev().find_map(|class| class.upgrade_local(env).ok()?);
         drop(classes);
         let Some(class) = newest else { return Ok(()) };

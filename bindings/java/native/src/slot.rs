@@ -8,9 +8,10 @@
 //! busy measured handle is *striped* instead: calls borrow one of several clones, which threads
 //! rarely share, and `close` frees them all.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_binding::{Error, Ids};
+use idgen_fork::IgnorePoison;
 use once_cell::race::OnceBox;
 
 use crate::stripe::Stripe;
@@ -100,6 +101,6 @@ impl<T: Clone> Slot<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<(T, u32)>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.open.lock().ignore_poison()
     }
 }

@@ -4,10 +4,11 @@
 //! garbage collection must not stop. So it only queues the Java thread, and the `idgen-wake` thread
 //! unparks it.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
 use std::task::{Wake, Waker};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use jni::objects::JObject;
 use jni::refs::Global;
 use jni::{JavaVM, jni_sig, jni_str};
@@ -84,7 +85,7 @@ fn unpark_until_idle(jvm: &JavaVM) {
 /// Returns the threads to unpark, in the order of their wake-ups, or `None` if this thread must end.
 fn next_woken() -> Option<Vec<Weak<JavaThread>>> {
     let waited = HAS_WORK.wait_timeout_while(queue(), LINGER, |queue| queue.woken.is_empty());
-    let (mut queue, _) = waited.unwrap_or_else(PoisonError::into_inner);
+    let (mut queue, _) = waited.ignore_poison();
 
     if queue.woken.is_empty() {
         queue.has_thread = false;
@@ -94,5 +95,5 @@ fn next_woken() -> Option<Vec<Weak<JavaThread>>> {
 }
 
 fn queue() -> MutexGuard<'static, Queue> {
-    QUEUE.lock().unwrap_or_else(PoisonError::into_inner)
+    QUEUE.lock().ignore_poison()
 }

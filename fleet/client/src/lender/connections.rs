@@ -4,8 +4,9 @@
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::{PerProcess, saved};
 use ureq::http::{HeaderValue, Method, Response};
 
@@ -86,7 +87,7 @@ impl Connections {
     }
 
     fn latest(&self) -> MutexGuard<'_, Option<Arc<Pool>>> {
-        self.latest.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.here().lock().ignore_poison()
     }
 }
 

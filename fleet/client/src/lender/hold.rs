@@ -10,9 +10,10 @@
 
 use core::fmt;
 use core::time::Duration;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::{Timebase, Window, restore};
+use idgen_fork::IgnorePoison;
 use idgen_lease::grant::{Reach, Refusal};
 use idgen_lease::{Ask, Block, ClockOffset, Hold, PerProcess, Realm, StoreError};
 
@@ -44,7 +45,7 @@ impl Spare {
     }
 
     fn loans(&self) -> MutexGuard<'_, Vec<Loan>> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }
 

@@ -4,10 +4,11 @@
 //! answers into its types. A retry at another replica is safe: a lost answer only leaves a gap.
 
 use core::time::Duration;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 use idgen_range::served::{Change, Description, Server};
 use idgen_range::{Entry, Error, Kind, Loss, Run, SequenceStore, Stride};
@@ -152,7 +153,7 @@ impl RangeCeiling {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Ceiling>> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }
 

@@ -1,9 +1,10 @@
 //! The token that a borrower sends, and where it comes from.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_core::environment::variable;
+use idgen_fork::IgnorePoison;
 use idgen_lease::{PerProcess, saved};
 use ureq::http::HeaderValue;
 
@@ -59,7 +60,7 @@ impl Token {
     }
 
     fn latest(&self) -> MutexGuard<'_, Option<HeaderValue>> {
-        self.latest.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.here().lock().ignore_poison()
     }
 }
 

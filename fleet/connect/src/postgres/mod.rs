@@ -12,8 +12,9 @@ use core::fmt;
 use core::time::Duration;
 use std::io::ErrorKind;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use sqlx::{Executor as _, PgConnection};
 
 use crate::Fault;
@@ -52,7 +53,7 @@ impl Connector {
     }
 
     fn first_timeout(&self) -> MutexGuard<'_, Duration> {
-        self.first_timeout.lock().unwrap_or_else(PoisonError::into_inner)
+        self.first_timeout.lock().ignore_poison()
     }
 
     /// The `application_name` of the address or of its environment.

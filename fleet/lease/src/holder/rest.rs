@@ -4,7 +4,9 @@
 //! uniqueness does not depend on anything here.
 
 use core::time::Duration;
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::sync::{Condvar, Mutex};
+
+use idgen_fork::IgnorePoison;
 
 use crate::process::lock;
 
@@ -148,7 +150,7 @@ impl Rest {
     pub(crate) fn wait_until_awake(&self, at_most: Duration) {
         let is_waking = |state: &mut Idleness| state.phase == Phase::Waking;
         let waited = self.woken.wait_timeout_while(lock(&self.state), at_most, is_waking);
-        let (mut state, wait) = waited.unwrap_or_else(PoisonError::into_inner);
+        let (mut state, wait) = waited.ignore_poison();
         if wait.timed_out() {
             // The store did not answer in time. Let the other waiting calls return too.
             state.phase = Phase::Awake;

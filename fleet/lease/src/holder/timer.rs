@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::ptr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Condvar, Mutex, PoisonError};
+use std::sync::{Condvar, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_fork::generation;
+use idgen_fork::{IgnorePoison, generation};
 
 use crate::process::{PerProcess, lock};
 
@@ -212,7 +212,7 @@ impl Timer {
 
             has_lingered = state.sleepers.is_empty();
             let waited = self.changed.wait_timeout(state, wait);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            state = waited.ignore_poison().0;
         }
     }
 }

@@ -3,9 +3,11 @@
 
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
 use std::thread;
+
+use idgen_fork::IgnorePoison;
 
 use super::Sequence;
 use crate::error::Error;
@@ -61,7 +63,7 @@ impl Sequence {
                 sequence.time_left(queued_at).and_then(|_| call(&sequence))
             }));
 
-            let mut reply = reply.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reply = reply.lock().ignore_poison();
             reply.result = Some(result);
             let waker = reply.waker.take();
             drop(reply);
@@ -72,7 +74,7 @@ impl Sequence {
         }
 
         poll_fn(|context| {
-            let mut reply = reply.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reply = reply.lock().ignore_poison();
             reply.waker = Some(context.waker().clone());
             reply.result.take().map_or(Poll::Pending, Poll::Ready)
         })

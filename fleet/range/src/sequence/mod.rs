@@ -15,8 +15,9 @@ use core::convert::Infallible;
 use core::fmt;
 use core::time::Duration;
 use std::collections::HashMap;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 use crate::error::Error;
@@ -56,7 +57,7 @@ impl InheritedSequences {
     }
 
     fn lock(&self) -> MutexGuard<'_, WeakByName> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }
 
@@ -428,7 +429,7 @@ impl Sequence {
     ) -> Result<MutexGuard<'a, Local>, Error> {
         let left = self.time_left(since)?;
         let woken = self.process_state().turn_ended.wait_timeout(local, left);
-        let (local, _) = woken.unwrap_or_else(PoisonError::into_inner);
+        let (local, _) = woken.ignore_poison();
         Ok(local)
     }
 
@@ -454,7 +455,7 @@ impl Sequence {
 
     #[inline]
     fn lock(&self) -> MutexGuard<'_, Local> {
-        self.process_state().local.lock().unwrap_or_else(PoisonError::into_inner)
+        self.process_state().local.lock().ignore_poison()
     }
 }
 

@@ -10,9 +10,10 @@ mod review;
 use core::fmt;
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, Mutex, MutexGuard, RwLock, RwLockReadGuard};
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 use crate::error::{Error, Loss};
@@ -471,7 +472,7 @@ impl Sequences {
 
     /// Adds a sequence to the open sequences, unless another thread has just done so.
     fn register_open(&self, record: Record, refusal: Option<Error>) -> Sequence {
-        let mut open = self.open.here().write().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.open.here().write().ignore_poison();
         if let Some(sequence) = open.get(record.name.as_str()) {
             return sequence.clone();
         }
@@ -491,12 +492,12 @@ impl Sequences {
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.here().lock().ignore_poison()
     }
 
     #[inline]
     fn by_name(&self) -> RwLockReadGuard<'_, ByName> {
-        self.open.here().read().unwrap_or_else(PoisonError::into_inner)
+        self.open.here().read().ignore_poison()
     }
 }
 

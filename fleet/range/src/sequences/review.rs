@@ -7,8 +7,9 @@
 
 use core::time::Duration;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
 use super::Sequences;
@@ -114,7 +115,7 @@ impl Reviewer {
     }
 
     fn reviews(&self) -> MutexGuard<'_, Reviews> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().ignore_poison()
     }
 }
 

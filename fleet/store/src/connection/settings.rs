@@ -5,9 +5,9 @@
 //! which a process found unsafe ones. If an operator corrects them within that run, nothing was lost.
 
 use core::time::Duration;
-use std::sync::PoisonError;
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_range::{Entry, moving};
@@ -82,7 +82,7 @@ pub(crate) fn review(
 /// Refuses a write to a sequence while the settings are unsafe. A crash could lose that write and
 /// the note together, and bring back the safe settings of the server's configuration file.
 pub(crate) fn require_safe(server: &Connection) -> Result<(), StoreError> {
-    let found_safe = || server.shared().found_safe.lock().unwrap_or_else(PoisonError::into_inner);
+    let found_safe = || server.shared().found_safe.lock().ignore_poison();
     let now = SystemClock.monotonic();
     if found_safe().is_some_and(|found| now < found + TRUSTED_FOR) {
         return Ok(());

@@ -16,12 +16,13 @@
 
 use core::time::Duration;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use redis::{ConnectionAddr, ConnectionInfo, InfoDict, RedisResult, Value};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -452,5 +453,5 @@ async fn is_primary(link: &mut Link) -> RedisResult<bool> {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock().ignore_poison()
 }

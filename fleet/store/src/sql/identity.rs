@@ -16,7 +16,9 @@
 //! **Invariant:** each write that follows from an examination checks that examination's guards. So
 //! if a proxy has sent the examination to a replica, the primary's token and evidence stay.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use idgen_fork::IgnorePoison;
 
 use super::connection::Lent;
 use super::evidence::{
@@ -112,7 +114,7 @@ impl Identity {
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock().ignore_poison()
     }
 
     /// The last examination, if it found a valid token.

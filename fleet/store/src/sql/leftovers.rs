@@ -9,9 +9,10 @@
 //! it gives up no connection while two old backends may live. So it occupies at most three.
 
 use core::time::Duration;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 
 use super::Engine;
 
@@ -36,7 +37,7 @@ pub(super) struct Leftovers(Mutex<Vec<Leftover>>);
 
 impl Leftovers {
     fn all(&self) -> MutexGuard<'_, Vec<Leftover>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().ignore_poison()
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -10,8 +10,9 @@
 //!
 //! The client tries that login only if the role's own search path has tables.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use sqlx::Connection as _;
 
 use super::engine::TableLocation;
@@ -82,7 +83,7 @@ impl<DB: Engine> Location<DB> {
     }
 
     fn decision(&self) -> MutexGuard<'_, Option<Decision>> {
-        self.decision.lock().unwrap_or_else(PoisonError::into_inner)
+        self.decision.lock().ignore_poison()
     }
 
     /// The tables to use, as far as [`SqlClient::locate`] has found out.

@@ -5,10 +5,11 @@
 
 use core::time::Duration;
 use std::io;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_fork::IgnorePoison;
 use sqlx::{Connection, Database};
 use tokio::time::timeout;
 
@@ -55,7 +56,7 @@ pub(super) fn recording_errors<DB: Engine>(
                 },
                 error => ConnectError { why: error.to_string(), is_timeout: false },
             });
-            *connect_error.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+            *connect_error.lock().ignore_poison() = failure;
             opened
         })
     })

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen::lease::{FileStore, LockoutCheck};
+use idgen_fork::IgnorePoison;
 
 use crate::exit::{Failure, note};
 use crate::leases::copies;
@@ -46,9 +47,9 @@ pub(crate) fn finish() {
 }
 
 fn issuing() -> MutexGuard<'static, Option<PathBuf>> {
-    ISSUING.lock().unwrap_or_else(PoisonError::into_inner)
+    ISSUING.lock().ignore_poison()
 }
 
 fn opened() -> MutexGuard<'static, BTreeMap<PathBuf, LockoutCheck>> {
-    OPENED.lock().unwrap_or_else(PoisonError::into_inner)
+    OPENED.lock().ignore_poison()
 }

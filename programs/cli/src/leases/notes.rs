@@ -11,10 +11,11 @@
 //! `Granted` prints any note that is still deferred, as when there was no wait, and ends the
 //! deferral.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use idgen::Place;
 use idgen::lease::{Block, Event, Realm};
+use idgen_fork::IgnorePoison;
 
 use crate::exit::note;
 
@@ -50,7 +51,7 @@ impl Notes {
 
     /// Returns the notes about an event.
     fn lines(&self, event: &Event) -> Vec<String> {
-        let mut first_start = self.first_start.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first_start = self.first_start.lock().ignore_poison();
         match event {
             Event::NewStore { begins } => {
                 let past = match self.is_folder {

@@ -1,9 +1,10 @@
 //! Creates the sequences that requests ask for, and logs them. If a counter was taken over into the
 //! wrong store, this log line is the only sign that it has restarted at 1.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use idgen_range::{Error, Sequence, Sequences};
 use tokio::time::Instant;
 use tracing::info;
@@ -43,7 +44,7 @@ impl Creations {
     }
 
     fn log(&self, name: &str, first: u64) {
-        let mut minute = self.minute.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut minute = self.minute.lock().ignore_poison();
         minute.take_if(|(began, _)| began.elapsed() >= MINUTE);
         let (_, count) = minute.get_or_insert_with(|| (Instant::now(), 0));
         *count += 1;

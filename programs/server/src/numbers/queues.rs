@@ -5,9 +5,10 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use idgen_range::{Error, Kind, Sequences, Texts};
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
@@ -214,7 +215,7 @@ impl Queues {
     }
 
     fn state(&self) -> MutexGuard<'_, WaitingJobs> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().ignore_poison()
     }
 }
 

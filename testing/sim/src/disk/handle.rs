@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_fork::IgnorePoison;
 use idgen_lease::{Disk, Folder, Lock};
 
 use super::DiskContents;
@@ -84,7 +85,7 @@ pub(crate) enum IoOutcome {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock().ignore_poison()
 }
 
 fn count_down(count: &mut Option<u64>) -> bool {

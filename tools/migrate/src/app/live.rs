@@ -2,11 +2,12 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_dual::Freshness;
+use idgen_fork::IgnorePoison;
 
 use super::{Moment, Stale};
 use crate::session::{ANSWER_WITHIN, Session};
@@ -177,7 +178,7 @@ impl Live {
 
         // Switch to the new phase at once, but do not renew `freshness` yet. The report below can
         // still fail, and a failed refresh must not postpone the `Stale` error.
-        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
+        *self.last_seen.lock().ignore_poison() = seen;
 
         let (compared, mismatches) = self.compared();
         let totals = ShadowReads { compared, mismatches };
@@ -263,7 +264,7 @@ impl Live {
     }
 
     fn seen(&self) -> Seen {
-        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.last_seen.lock().ignore_poison()
     }
 
     /// Builds this instance's report. It counts only the shadow reads that are not reported yet:

@@ -25,9 +25,10 @@ pub(crate) use statements::{fill_reference, to_fill, to_plan};
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use idgen_fork::IgnorePoison;
 use tokio::task::JoinSet;
 
 use crate::check::{Check, MISSING};
@@ -110,7 +111,7 @@ impl Pass {
     }
 
     fn next_chunk(&self) -> Option<Chunk> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
+        self.queue.lock().ignore_poison().pop_front()
     }
 
     fn report_filled(&self, rows: i64) {

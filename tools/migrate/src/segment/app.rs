@@ -1,9 +1,10 @@
 //! Hands out key values inside the app. The app reserves a *segment* (a batch of numbers) in the
 //! database, uses it up, and then reserves the next one.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen_core::restore;
+use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 use idgen_range::{Buffer, Run};
 
@@ -114,7 +115,7 @@ impl Segments {
 
     /// Locks the buffer, and empties it if the process may be a restored snapshot.
     fn buffer(&self) -> MutexGuard<'_, Reserved> {
-        let mut buffer = self.buffer.here().lock().unwrap_or_else(PoisonError::into_inner);
+        let mut buffer = self.buffer.here().lock().ignore_poison();
         let era = restore::era();
         if buffer.era != era {
             *buffer = Reserved { numbers: Buffer::default(), era };

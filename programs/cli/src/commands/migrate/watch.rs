@@ -1,9 +1,10 @@
 //! Shows the progress of a migration on a terminal.
 
 use std::io::Write as _;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen::input::escaped;
+use idgen_fork::IgnorePoison;
 use idgen_migrate::{Phase, Watch};
 use indicatif::ProgressBar;
 
@@ -35,7 +36,7 @@ impl Progress {
     }
 
     fn shown(&self) -> MutexGuard<'_, Shown> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().ignore_poison()
     }
 }
 

@@ -47,4 +47,4 @@ jobs:
       - run: rustup update stable --no-self-update
       - run: cargo idgen generate -n 5
       - run: cargo test
-      - run: cargo test -p idgen-lease -p idgen-migrate -p idgen-range -p idgen-server
+      - run: cargo test -p idgen-address -p idgen-lease -p idgen-migrate -p idgen-range -p idgen-server

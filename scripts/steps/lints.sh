@@ -52,12 +52,12 @@ forbid_parking() {
 step_purity() {
     local feature most allowed crates families
     # The most crates that a feature may compile, unless that is 15.
-    local -A budgets=([instagram]=17 [uuid]=31 [wide]=26 [lamport]=25 [lease]=38)
+    local -A budgets=([instagram]=17 [uuid]=31 [wide]=26 [lamport]=25 [lease]=39)
     families=$(enabled_by all-schemes)
     for feature in $families lease dual; do
         most=${budgets[$feature]:-15}
         allowed=$(enabled_by "$feature" | sed -n 's/^dep://p' | xargs)
-        only_crates "idgen idgen-core idgen-fork idgen-ntp idgen-stream $allowed" \
+        only_crates "idgen idgen-address idgen-core idgen-fork idgen-ntp idgen-stream $allowed" \
             -p idgen --no-default-features --features "$feature"
         crates=$(cargo tree --locked -p idgen --no-default-features --features "$feature" -e normal,build \
             --prefix none -f '{p}' | cut -d ' ' -f 1,2 | sort -u)

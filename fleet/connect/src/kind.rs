@@ -94,7 +94,7 @@ mod tests {
 
     use super::*;
 
-    /// `idgen-lease` is in a lower layer, so it has its own list of the schemes.
+    /// `idgen-lease` does not depend on this crate, so it has its own list of the schemes.
     #[test]
     fn no_address_is_taken_for_a_state_folder() {
         let usual = Kind::ALL.iter().map(|kind| kind.prefix().to_owned());

@@ -6,7 +6,7 @@
 
 use core::time::Duration;
 
-use idgen_lease::fleet::{FleetTerms, Reserve};
+use idgen_address::{FleetId, Nodes, Reserve};
 
 use crate::escapes::{letters, name_and_value};
 use crate::kind::Kind;
@@ -50,8 +50,16 @@ pub struct Options {
     pub(crate) prefix: Option<String>,
     /// The option `durable`.
     pub is_durable: bool,
-    /// The options that describe the fleet.
-    pub terms: FleetTerms,
+    /// The option `fleet`.
+    pub fleet: Option<FleetId>,
+    /// The option `nodes` or `datacenter`.
+    pub nodes: Option<Nodes>,
+    /// The options `outage` and `reserve`.
+    pub reserve: Option<Reserve>,
+    /// The option `window`.
+    pub window: Option<Duration>,
+    /// The option `place`: a checksum of the store's location when the address was printed.
+    pub place: Option<u32>,
     /// The option `take-over`.
     pub takes_over: bool,
     /// The path of the file with the password, as it was written.
@@ -99,16 +107,10 @@ impl Options {
                         value.parse().or(Err("write take-over=true or take-over=false"))?;
                 }
                 "password-file" => options.password_file = Some(value.into()),
-                "fleet" => set_once(&mut options.terms.id, value.parse()?, "fleet")?,
-                "nodes" | "datacenter" => {
-                    set_once(&mut options.terms.nodes, option.parse()?, "range")?
-                }
+                "fleet" => set_once(&mut options.fleet, value.parse()?, "fleet")?,
+                "nodes" | "datacenter" => set_once(&mut options.nodes, option.parse()?, "range")?,
                 "outage" => {
-                    set_once(
-                        &mut options.terms.reserve,
-                        Reserve::new(duration(option)?)?,
-                        "outage",
-                    )?;
+                    set_once(&mut options.reserve, Reserve::new(duration(option)?)?, "outage")?;
                 }
                 "reserve" => {
                     let share =
@@ -118,9 +120,9 @@ impl Options {
                 "place"
                     if value.len() == 8 && value.bytes().all(|byte| byte.is_ascii_hexdigit()) =>
                 {
-                    options.terms.place = u32::from_str_radix(value, 16).ok();
+                    options.place = u32::from_str_radix(value, 16).ok();
                 }
-                "window" => set_once(&mut options.terms.window, duration(option)?, "window")?,
+                "window" => set_once(&mut options.window, duration(option)?, "window")?,
                 _ => match Row::find(Kind::of_scheme(scheme), name) {
                     Some(row) => foreign.settings.extend(options.sort(scheme, row, option)),
                     None => {
@@ -132,11 +134,9 @@ impl Options {
         }
 
         if let Some(percent) = percent {
-            let reserve = options
-                .terms
-                .reserve
-                .ok_or("the option reserve needs outage, such as outage=1h")?;
-            options.terms.reserve = Some(reserve.with_percent(percent)?);
+            let reserve =
+                options.reserve.ok_or("the option reserve needs outage, such as outage=1h")?;
+            options.reserve = Some(reserve.with_percent(percent)?);
         }
         Ok((options, foreign))
     }
@@ -345,14 +345,14 @@ mod tests {
         let options = read("postgres", query).unwrap();
         assert_eq!(options.theirs, ["sslmode=require", "options[search_path]=ids"]);
         assert_eq!(options.ignored, ["colour"]);
-        assert_eq!(options.terms.nodes, Some(idgen_lease::fleet::Nodes::Datacenter(3)));
+        assert_eq!(options.nodes, Some(Nodes::Datacenter(3)));
     }
 
     #[test]
     fn a_reserve_has_an_outage_and_a_share() {
         let options = read("redis", "reserve=25&outage=90m&window=30s").unwrap();
-        assert_eq!(options.terms.reserve.unwrap().to_string(), "outage=90m&reserve=25");
-        assert_eq!(options.terms.window, Some(Duration::from_secs(30)));
+        assert_eq!(options.reserve.unwrap().to_string(), "outage=90m&reserve=25");
+        assert_eq!(options.window, Some(Duration::from_secs(30)));
         for query in [
             "outage=",
             "outage=60",

@@ -1,6 +1,6 @@
 //! Reads certificates and keys. An address gives the path of a PEM file, or its content.
 
-use idgen_lease::saved;
+use idgen_address::saved;
 
 use crate::Fault;
 

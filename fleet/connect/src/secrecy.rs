@@ -1,6 +1,6 @@
 //! Keeps the password of an address out of messages, even if it is in the wrong place.
 
-use idgen_lease::password::{passwords, without_password};
+use idgen_address::password::{passwords, without_password};
 
 use crate::escapes::{decoded, letters, name_and_value};
 

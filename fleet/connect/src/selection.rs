@@ -5,7 +5,7 @@
 //! processes with the same address would keep their records in two places, and generate duplicate
 //! ids.
 
-use idgen_lease::shell::with_options;
+use idgen_address::with_options;
 
 use crate::escapes::{decoded, decoded_value, encoded_value, letters, name_and_value};
 use crate::kind::Kind;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use idgen_address::saved;
 use idgen_core::environment::Environment;
-use idgen_lease::saved;
 
 use crate::escapes::name_and_value;
 use crate::home::{user_file, variable};

@@ -4,9 +4,9 @@
 //! written, because the `place=` option is a checksum of that text. Only JDBC's failover mode is
 //! removed.
 
+use idgen_address::password::has_host_after_options;
+use idgen_address::with_options;
 use idgen_core::environment::Environment;
-use idgen_lease::password::has_host_after_options;
-use idgen_lease::shell::with_options;
 
 use crate::escapes::{decoded_value, encoded_name, encoded_value, letters, name_and_value};
 use crate::home::variable;

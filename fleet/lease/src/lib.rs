@@ -83,6 +83,8 @@ pub use holder::leased::Leased;
 pub use holder::on_thread::on_thread;
 pub use holder::rest::Idle;
 pub use holder::timer::pause;
+#[doc(hidden)]
+pub use idgen_address::{password, saved};
 pub use idgen_core::ErrorKind;
 pub use operator::{change, fleet, moving};
 #[doc(hidden)]
@@ -110,4 +112,4 @@ pub use stores::folder::{Disk, Folder, Lock, MemoryDisk, SystemDisk};
 #[doc(hidden)]
 pub use stores::remote;
 #[doc(hidden)]
-pub use text::{folder_name, password, saved, shell, warning::warn};
+pub use text::{folder_name, shell, warning::warn};

@@ -11,7 +11,6 @@ pub(crate) mod granted;
 pub(crate) mod health;
 pub(crate) mod margins;
 pub(crate) mod node;
-pub(crate) mod nodes;
 pub(crate) mod realm;
 pub(crate) mod records;
 pub(crate) mod remedy;

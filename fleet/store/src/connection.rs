@@ -56,7 +56,7 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) fn new(address: Address, connect: Arc<Connect>) -> Self {
         Self {
-            missing_tables: MissingTables::for_fleet(address.options.terms.id.is_some()),
+            missing_tables: MissingTables::for_fleet(address.options.fleet.is_some()),
             place: address.place(),
             connect_timeout: address.connect_timeout(),
             address,
@@ -361,7 +361,7 @@ impl Server for Connection {
 
         // The address names a fleet, so the caller would treat a missing record as data loss, and
         // advise a recovery. First make sure that the record is not just hidden from this user.
-        let is_expected = key == FLEET && self.address.options.terms.id.is_some();
+        let is_expected = key == FLEET && self.address.options.fleet.is_some();
         if is_expected && text.is_none() {
             self.query(DOING, |client| client.refuse_hidden_records(SecondSet::Allowed))?;
         }

@@ -80,7 +80,13 @@ impl RemoteStore {
         let uses_program_pool = address.url().is_empty();
         terms.may_rest = !uses_program_pool;
 
-        let terms_in_address = options.terms;
+        let mut terms_in_address = FleetTerms::default();
+        terms_in_address.id = options.fleet;
+        terms_in_address.nodes = options.nodes;
+        terms_in_address.reserve = options.reserve;
+        terms_in_address.window = options.window;
+        terms_in_address.place = options.place;
+
         Self::from_connection(Connection::new(address, Arc::new(connect)), terms)
             .naming(terms_in_address)
     }

@@ -1,6 +1,6 @@
 //! The labels that identify where a fleet's records are stored.
 
-use idgen_lease::shell::with_options;
+use idgen_address::with_options;
 
 use super::{Address, PREFIX};
 use crate::kind::{Kind, SYNONYMS};

@@ -3,8 +3,7 @@
 //! For a store, the refusal names the *plain address* of the store that earlier releases used. That
 //! address has only one meaning, so that processes of all releases share the store.
 
-use idgen_lease::fleet::FleetTerms;
-use idgen_lease::shell::with_options;
+use idgen_address::{place_checksum, with_options};
 
 use super::Address;
 use crate::escapes::{encoded_name, encoded_value, name_and_value};
@@ -87,9 +86,9 @@ impl Address {
         let plain = with_options(&self.spelled(target), others.iter().map(String::as_str));
 
         // If this address was printed for its store, the plain one counts as printed for it too.
-        let Some(mut place) = self.options.terms.place else { return Ok(plain) };
-        if self.labels().iter().any(|label| FleetTerms::place_of(label) == place) {
-            place = FleetTerms::place_of(&Self::of_url(&plain, self.is_store)?.label());
+        let Some(mut place) = self.options.place else { return Ok(plain) };
+        if self.labels().iter().any(|label| place_checksum(label) == place) {
+            place = place_checksum(&Self::of_url(&plain, self.is_store)?.label());
         }
         Ok(with_options(&plain, [&*format!("place={place:08x}")]))
     }
@@ -241,7 +240,7 @@ mod tests {
 
     #[test]
     fn the_place_of_a_plain_address_matches_only_if_it_did_before() {
-        let place = |label| format!("place={:08x}", FleetTerms::place_of(label));
+        let place = |label| format!("place={:08x}", place_checksum(label));
         let printed = format!("postgres://me@db/a#1?{}", place("postgres://db/a#1"));
         assert!(advised(&printed).ends_with(&place("postgres://db:5432/a")));
         assert!(advised("postgres://me@db/a#1?place=0000000a").ends_with("?place=0000000a"));

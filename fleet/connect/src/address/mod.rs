@@ -18,10 +18,9 @@ use core::fmt;
 
 use core::time::Duration;
 
+use idgen_address::password::{passwords, without_password};
+use idgen_address::{saved, with_options};
 use idgen_core::environment::Environment;
-use idgen_lease::password::{passwords, without_password};
-use idgen_lease::saved;
-use idgen_lease::shell::with_options;
 
 use crate::escapes::{decoded, encoded_name, trimmed_as_url};
 use crate::kind::Kind;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use idgen_lease::saved;
+use idgen_address::saved;
 
 /// What a line must match.
 pub(super) struct Login<'a> {

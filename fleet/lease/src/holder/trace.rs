@@ -6,10 +6,10 @@ use std::fmt::Display;
 use std::mem::discriminant;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use idgen_address::password::without_password;
 use idgen_core::GenerateError;
 use tracing::Level;
 
-use crate::text::password::without_password;
 use crate::{Event, Health, Realm, ReserveHealth};
 
 /// A start that waits at least this many seconds is reported at the level `INFO`.

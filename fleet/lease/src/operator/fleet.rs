@@ -24,6 +24,8 @@ mod range;
 mod shares;
 mod unleased;
 
+#[doc(inline)]
+pub use idgen_address::{FleetId, Nodes, Reserve};
 pub use overlap::{overlap_summary, overlaps};
 pub use range::{Effect, effects, effects_of_reserve, set_range};
 pub use shares::{Shortfall, shortfalls};
@@ -33,12 +35,10 @@ pub(super) use range::record_range;
 pub(super) use shares::check_voted_ranges;
 
 use crate::StoreError;
-pub use crate::rules::fleet_record::{Door, Fleet, FleetId};
-pub use crate::rules::nodes::Nodes;
+pub use crate::rules::fleet_record::{Door, Fleet};
 pub use crate::rules::records::{Contents, FLEET, Records};
 #[doc(hidden)]
 pub use crate::rules::records::{identity_advice, put_note};
-pub use crate::rules::reserve::Reserve;
 pub use crate::rules::terms::{Difference, FleetTerms, Term};
 use crate::stores::notes::stored_change;
 

@@ -8,9 +8,10 @@
 //! A place is *current* if it belongs to the home, or was recorded later. Without a home, the place that
 //! the address was printed for stands in for it.
 
+use idgen_address::place_checksum;
+
 use crate::StoreError;
 use crate::rules::records::{Records, put_note};
-use crate::rules::terms::FleetTerms;
 use crate::stores::following::key_of_source;
 use crate::stores::remote::Client;
 
@@ -48,7 +49,7 @@ impl Client {
         let now = u64::try_from(self.wall().as_millis()).unwrap_or(0);
         let since = now.max(Home::of(self)?.since.saturating_add(1));
         let mut text = format!("1.{since}.{:08x}", self.checksum());
-        text.extend(other_name.map(|label| format!(".{:08x}", FleetTerms::place_of(label))));
+        text.extend(other_name.map(|label| format!(".{:08x}", place_checksum(label))));
         put_note(self, HOME, &text)
     }
 
@@ -87,7 +88,7 @@ impl Client {
             None if recorded.is_empty() => return Ok(None),
             None => &recorded[..],
         };
-        let mut spellings = labels.iter().map(|label| FleetTerms::place_of(label));
+        let mut spellings = labels.iter().map(|label| place_checksum(label));
         Ok(Some(spellings.any(|place| home.contains(&place) || later.contains(&place))))
     }
 

@@ -7,12 +7,12 @@
 
 use core::time::Duration;
 
+use idgen_address::{FleetId, Reserve};
 use idgen_core::UnixTime;
 
-use crate::rules::fleet_record::{Fleet, FleetId};
+use crate::rules::fleet_record::Fleet;
 use crate::rules::margins::before;
 use crate::rules::records::{Records, check_open, check_terms, update_fleet};
-use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_short_counter;
 use crate::rules::terms::Term;
 use crate::stores::notes::check_format_has_reason;
@@ -77,7 +77,7 @@ impl Client {
     /// # Errors
     /// If the server cannot be reached.
     pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
-        let id = Some(FleetId(self.server().random()?));
+        let id = Some(FleetId::new(self.server().random()?));
         let fleet = update_fleet(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
         let is_new = fleet.id == id;
 

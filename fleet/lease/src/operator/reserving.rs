@@ -9,16 +9,16 @@
 
 use core::time::Duration;
 
+use idgen_address::{Nodes, Reserve};
 use idgen_core::{Name, UnixTime};
 
 use super::fleet::{check_voted_ranges, record_range};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::margins::{after, before};
-use crate::rules::nodes::Nodes;
 use crate::rules::records::{
     Records, check_open, contention_error, error_with_remedy, update_fleet,
 };
-use crate::rules::reserve::{Recorded, Reserve, Stage};
+use crate::rules::reserve::{Recorded, Stage};
 use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
 use crate::{Block, Realm, Remedy, StoreError};
 

@@ -10,13 +10,13 @@ use core::fmt;
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use idgen_address::stem;
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use idgen_fork::List;
 use serde::{Deserialize, Serialize};
 
-use super::stored_scheme::stem;
 use crate::{Block, Realm, StoreError};
 
 /// What replaces a namespace at a certain time. It has a namespace of its own, and never changes.

@@ -12,14 +12,11 @@
 //! A *window* is a span of time in which a holder may issue ids with its node id. The reserve has
 //! windows that outlast an outage. All other node ids have short ones, the *usual* windows.
 
-use core::fmt;
-use core::str::FromStr;
-
+use idgen_address::{FleetId, Nodes, Reserve};
 use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
-use super::nodes::Nodes;
-use super::reserve::{Recorded, Reserve, Stage};
+use super::reserve::{Recorded, Stage};
 use crate::{Remedy, StoreError};
 
 /// The format number of a namespace without a range of node ids, a move or a vote.
@@ -34,67 +31,6 @@ const LONGEST_ADDRESS: usize = 56;
 
 /// The most bytes that a [note](crate::fleet::Records) can have.
 pub(crate) const LONGEST_NOTE: usize = 255;
-
-/// The identity of a fleet, written as 16 hexadecimal digits. A setup draws it at random, and a copy
-/// for staging derives it from its place.
-///
-/// # Example
-/// ```
-/// let id: idgen_lease::fleet::FleetId = "5f0c9a1b7e3d2c48".parse()?;
-/// assert_eq!(id.to_string(), "5f0c9a1b7e3d2c48");
-/// # Ok::<(), String>(())
-/// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub struct FleetId(pub(crate) u64);
-
-impl FleetId {
-    /// Derives the id of a copy from the label of its place, by the FNV-1a hash. The highest bit is
-    /// set, which no id of a setup has.
-    pub(crate) fn of_copy_at(label: &str) -> Self {
-        // Stored text: deployed addresses have these ids, so the hash must never change.
-        let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
-        for byte in label.bytes() {
-            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-        }
-        Self(hash | (1 << 63))
-    }
-}
-
-impl fmt::Display for FleetId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}", self.0)
-    }
-}
-
-impl FromStr for FleetId {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let has_right_form = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        match u64::from_str_radix(text, 16) {
-            Ok(number) if has_right_form => Ok(Self(number)),
-            _ => {
-                Err("a fleet id must have 16 hexadecimal digits; `idgen store setup` prints it"
-                    .into())
-            }
-        }
-    }
-}
-
-impl From<FleetId> for String {
-    fn from(id: FleetId) -> Self {
-        id.to_string()
-    }
-}
-
-impl TryFrom<String> for FleetId {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
 
 /// What a store records about its fleet. A store without the record has the default value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -302,7 +238,7 @@ mod tests {
     fn the_longest_record_fits_every_store() {
         let reserve = Reserve::new(core::time::Duration::from_secs(604_800)).unwrap();
         let mut fleet = Fleet {
-            id: Some(FleetId(7)),
+            id: Some(FleetId::new(7)),
             nodes: Some(Nodes::Range(u64::MAX, u64::MAX)),
             reserve: Some(Recorded { reserve, stage: Stage::Ended(u32::MAX.into()) }),
             set_at: u32::MAX.into(),
@@ -316,11 +252,5 @@ mod tests {
         assert!(text.len() <= 255, "{}: {text}", text.len());
         assert!(text.starts_with(r#"{"id":"0000000000000007","nodes":{"range":[1844"#), "{text}");
         assert_eq!(serde_json::from_str::<Fleet>(&text).unwrap(), fleet);
-    }
-
-    #[test]
-    fn reference_the_id_of_a_copy_is_fnv_1a_with_the_highest_bit() {
-        assert_eq!(FleetId::of_copy_at("foobar").to_string(), "85944171f73967e8");
-        assert_eq!(FleetId::of_copy_at("fo").to_string(), "88985907b541d342");
     }
 }

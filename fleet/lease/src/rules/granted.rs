@@ -5,13 +5,12 @@
 
 use core::ops::RangeInclusive;
 
+use idgen_address::{Nodes, Reserve};
 use idgen_core::layout::Layout;
 
 use super::choice::{Order, database_nodes};
 use super::configuration::Configuration;
-use super::nodes::Nodes;
 use super::records::{Records, flag};
-use super::reserve::Reserve;
 use crate::text::shell::flag_for;
 use crate::{Block, Realm, Remedy, StoreError};
 

@@ -9,14 +9,14 @@
 
 use core::time::Duration;
 
+use idgen_address::{FleetId, Reserve, place_checksum};
 use idgen_core::layout::Layout;
 use idgen_core::{Name, UnixTime};
 
 use super::configuration::Changes;
-use super::fleet_record::{Fleet, FleetId};
+use super::fleet_record::Fleet;
 use super::margins::{Margins, after};
 use super::node::Node;
-use super::reserve::Reserve;
 use super::stored_scheme::{layout_in, time_in};
 use super::terms::{Difference, FleetTerms, Term};
 use crate::text::shell::flag_for;
@@ -63,14 +63,14 @@ pub trait Records: Store + Changes {
 
     /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
     fn checksum(&self) -> u32 {
-        FleetTerms::place_of(&self.label())
+        place_checksum(&self.label())
     }
 
     /// Whether the address was printed for this host, database and prefix, in any spelling. It is
     /// `None` if the address does not say for which place it was printed.
     fn is_at_printed_place(&self) -> Option<bool> {
         let printed_checksum = self.named_terms().place?;
-        Some(self.labels().iter().any(|label| FleetTerms::place_of(label) == printed_checksum))
+        Some(self.labels().iter().any(|label| place_checksum(label) == printed_checksum))
     }
 
     /// Takes the block that this process held in the store from which the fleet has moved. Returns

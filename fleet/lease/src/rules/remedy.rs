@@ -1,7 +1,7 @@
 //! The fixes that errors suggest, as values that a program can match on or format as a command.
 
-use super::nodes::Nodes;
-use super::reserve::Reserve;
+use idgen_address::{Nodes, Reserve};
+
 use crate::text::shell::quoted;
 
 /// The step that resolves an error, such as a retry or an operator's command.

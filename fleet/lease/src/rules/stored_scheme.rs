@@ -109,14 +109,6 @@ pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
     Name::try_new(&format!("{stem}-{:08x}", crc32fast::hash(description.as_bytes()))).ok()
 }
 
-/// The part of a name before `separator` and a fingerprint of 8 hexadecimal digits, if the name ends
-/// with those.
-pub(crate) fn stem<'a>(name: &'a str, separator: &str) -> Option<&'a str> {
-    let (stem, end) = name.split_at_checked(name.len().checked_sub(8)?)?;
-    let is_fingerprint = end.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if is_fingerprint { stem.strip_suffix(separator) } else { None }
-}
-
 /// Whether such a string describes a *short counter*.
 ///
 /// After a loss, a scheme without time continues at the microseconds since 1970, which lie above

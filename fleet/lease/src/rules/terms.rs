@@ -14,12 +14,11 @@
 
 use core::time::Duration;
 
-use super::fleet_record::{Fleet, FleetId};
+use idgen_address::{FleetId, Nodes, Reserve, with_options};
+
+use super::fleet_record::Fleet;
 use super::margins::Margins;
-use super::nodes::Nodes;
-use super::reserve::Reserve;
 use crate::Remedy;
-use crate::text::shell::with_options;
 
 /// The settings on which all processes of a fleet must agree. The store records them, and each
 /// address repeats them, so that they can be restored if the store loses its data. A field is
@@ -69,13 +68,6 @@ pub struct Difference {
 }
 
 impl FleetTerms {
-    /// Returns the [`place`](Self::place) of the store with this label.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn place_of(label: &str) -> u32 {
-        crc32fast::hash(label.as_bytes())
-    }
-
     /// Appends these settings as options to `bare`, an address that has none of them.
     #[must_use]
     pub fn address(&self, bare: &str) -> String {

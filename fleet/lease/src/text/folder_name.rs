@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use super::password::hide_quoted;
+use idgen_address::password::hide_quoted;
 
 /// The URL schemes of all stores and of lenders begin with one of these.
 const SCHEMES: [&str; 11] = [

@@ -12,14 +12,3 @@ pub fn flag_for(place: &str) -> String {
     let flag = if Path::new(place).is_absolute() { "--state" } else { "--store" };
     format!("{flag} {}", quoted(place))
 }
-
-/// Appends options to an address, which may have some already.
-#[doc(hidden)]
-pub fn with_options<'a>(address: &str, options: impl IntoIterator<Item = &'a str>) -> String {
-    let mut address = address.to_owned();
-    for option in options {
-        address.push(if address.contains('?') { '&' } else { '?' });
-        address.push_str(option);
-    }
-    address
-}

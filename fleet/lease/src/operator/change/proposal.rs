@@ -6,6 +6,7 @@
 
 use core::time::Duration;
 
+use idgen_address::Nodes;
 use idgen_core::catalog::Settings;
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
@@ -17,7 +18,6 @@ use crate::rules::configuration::{Configuration, NewIds};
 use crate::rules::fleet_record::{Fleet, LONGEST_NOTE};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::margins::after;
-use crate::rules::nodes::Nodes;
 use crate::rules::records::Contents;
 
 /// The time between the end of the longest window and the fence, for delays and clocks.

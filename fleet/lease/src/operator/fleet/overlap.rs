@@ -6,13 +6,14 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use idgen_address::stem;
 use idgen_core::Name;
 use idgen_core::layout::{Layout, Parts};
 
 use super::{Contents, Records};
 use crate::StoreError;
 use crate::rules::margins::after;
-use crate::rules::stored_scheme::{is_same_space, namespace_by_layout, scheme_in, stem, time_in};
+use crate::rules::stored_scheme::{is_same_space, namespace_by_layout, scheme_in, time_in};
 
 /// A namespace counts as out of use if none of its records was written for this long.
 const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);

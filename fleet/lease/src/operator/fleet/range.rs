@@ -6,16 +6,16 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use idgen_address::{Nodes, Reserve};
 use idgen_core::{Name, UnixTime};
 
 use super::shares::check_voted_ranges;
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
-use crate::rules::nodes::Nodes;
 use crate::rules::records::{
     Contents, Records, check_id, check_terms, error_with_remedy, update_fleet,
 };
-use crate::rules::reserve::{Reserve, Stage};
+use crate::rules::reserve::Stage;
 use crate::rules::terms::Term;
 use crate::{Remedy, StoreError};
 

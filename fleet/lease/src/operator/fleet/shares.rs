@@ -5,14 +5,13 @@
 
 use core::ops::RangeInclusive;
 
+use idgen_address::{Nodes, Reserve};
 use idgen_core::Name;
 use idgen_core::layout::Layout;
 
 use crate::StoreError;
 use crate::rules::configuration::{Change, Configuration};
-use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, flag};
-use crate::rules::reserve::Reserve;
 use crate::stores::notes::{configuration, stored_change};
 
 /// A voted range that has none of a store's usual node ids, or none of its reserve.

@@ -12,15 +12,14 @@
 
 use core::time::Duration;
 
+use idgen_address::{Nodes, Reserve};
 use idgen_core::Name;
 
 use super::copy::{Copied, CopiedNamespace, prepare_target_only_namespace};
 use super::votes::check_votes;
 use crate::operator::fleet;
 use crate::rules::fleet_record::{Door, Fleet, LONGEST_NOTE, unfinished_move};
-use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
-use crate::rules::reserve::Reserve;
 use crate::rules::terms::FleetTerms;
 use crate::stores::following::{key_of_move, key_of_source};
 use crate::stores::remote::{Client, Margins};

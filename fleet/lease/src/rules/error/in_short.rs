@@ -4,10 +4,10 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
+use idgen_address::password::without_password;
 use idgen_fork::List;
 
 use super::StoreError;
-use crate::text::password::without_password;
 
 /// The most strings that a process keeps. Causes can contain times, so there is no other limit.
 const MAX_TEXTS: usize = 1_024;

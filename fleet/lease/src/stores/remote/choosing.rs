@@ -77,7 +77,7 @@ impl Client {
         let fleet_from_address =
             Fleet::default().or_from_address(self.terms.nodes, self.terms.reserve);
         let granted = self.grantable_nodes(realm, &fleet_from_address).ok()?;
-        Some(Block::containing(node_from_seed(id.0, &granted.nodes), GROUP_BITS))
+        Some(Block::containing(node_from_seed(id.get(), &granted.nodes), GROUP_BITS))
     }
 
     /// Probes for a free block of 2^`bits` node ids that needs no wait. Returns `None` if all
@@ -194,7 +194,7 @@ impl Client {
     /// one, because the seed is the fleet id, or else the namespace's random token. Two stores
     /// rarely get the same one.
     fn home(&self, opened: &OpenNamespace) -> u64 {
-        let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.0);
+        let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.get());
         node_from_seed(seed, &opened.granted.nodes)
     }
 }

@@ -13,6 +13,7 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_address::{FleetId, Nodes, Reserve, with_options};
 use idgen_core::clock::Clock;
 use idgen_core::{Name, UnixTime};
 
@@ -22,18 +23,15 @@ use super::steady_time::SteadyTime;
 use super::{Incarnation, Margins, Node, after};
 use crate::process::lock;
 use crate::rules::configuration::{Configuration, Known};
-use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
+use crate::rules::fleet_record::{Door, Fleet, PLAIN};
 use crate::rules::granted::GrantedNodes;
-use crate::rules::nodes::Nodes;
 use crate::rules::records::{
     Records, check_id, check_terms, confirmed_fleet, identity_error, is_address_for_other_place,
     update_fleet,
 };
-use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_same_space;
 use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::notes::{self, check_format_has_reason};
-use crate::text::shell::with_options;
 use crate::{Block, PerProcess, Realm, Remedy, StoreError};
 
 /// The settings of a [`Client`].

@@ -15,6 +15,7 @@
 
 use core::time::Duration;
 
+use idgen_address::Reserve;
 use idgen_core::{Name, UnixTime};
 
 use super::client::Client;
@@ -22,7 +23,6 @@ use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::server::Namespace;
 use super::{Incarnation, after};
 use crate::rules::records::Records;
-use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::time_in;
 use crate::{Block, StoreError};
 

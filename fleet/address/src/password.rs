@@ -19,7 +19,7 @@ const SECRET_WORDS: [&str; 5] = ["pass", "pwd", "secret", "token", "credential"]
 ///
 /// # Example
 /// ```
-/// use idgen_lease::password::without_password;
+/// use idgen_address::password::without_password;
 ///
 /// assert_eq!(without_password("postgres://me:secret@db/shop"), "postgres://me@db/shop");
 /// assert_eq!(without_password("host=db password='a secret' user=me"), "host=db user=me");

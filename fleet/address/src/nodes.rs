@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 ///
 /// # Example
 /// ```
+/// # use idgen_address::Nodes;
 /// use idgen_core::IdScheme;
-/// use idgen_lease::fleet::Nodes;
 /// use idgen_snowflake::Snowflake;
 ///
 /// assert_eq!("32-511".parse(), Ok(Nodes::Range(32, 511)));

@@ -207,8 +207,7 @@ fn secret_option(address: &str, equals: usize) -> Option<Secret> {
     let up_to_name = address[..equals].trim_end();
     let before = up_to_name.trim_end_matches(is_in_name);
     let name = up_to_name[before.len()..].to_ascii_lowercase();
-    let is_type_column = names_a_column(before) && !name.contains("password");
-    if is_type_column || !is_secret_name(&name) {
+    if !is_secret_name(&name) {
         return None;
     }
 
@@ -227,12 +226,6 @@ fn secret_option(address: &str, equals: usize) -> Option<Secret> {
     let end = separators_after(before).iter().filter_map(end_at).max().unwrap_or(address.len());
 
     Some(Secret { value: start..end, whole: before.len()..address.len().min(end + 1) })
-}
-
-/// Whether `before` is `table.column:`, as in a migration's `details.value:prop_key=owner`.
-fn names_a_column(before: &str) -> bool {
-    let is_part = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | '$' | '*');
-    before.strip_suffix(':').is_some_and(|name| name.contains('.') && name.chars().all(is_part))
 }
 
 /// Whether an option with this lower-case name has a secret value. Options such as `sslkey` and
@@ -318,6 +311,7 @@ mod tests {
             ("jdbc:sqlserver://h:1;password={a;b=c}}};user=me", "jdbc:sqlserver://h:1;user=me"),
             ("host=db password=secret", "host=db"),
             ("db.example.org:password=secret", "db.example.org:"),
+            ("db.example.org:token=secret", "db.example.org:"),
             (r"host=db password = 'a\' b=c' user=me@db", "host=db user=me@db"),
             ("password=a b host=db", "host=db"),
             ("Server=db;Password=a b=c;User Id=me", "Server=db;User Id=me"),
@@ -340,8 +334,6 @@ mod tests {
             "sqlite:///a:b/me@home.db?mode=ro",
             "host=::1 user=me@db",
             "kubernetes:",
-            "details.value:prop_key=owner",
-            "*.owner_id:token_type=User",
         ] {
             assert_eq!(without_password(address), address);
         }

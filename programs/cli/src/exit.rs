@@ -5,8 +5,8 @@ use std::process::ExitCode;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
-pub(crate) use idgen::lease::folder_name::without_passwords;
 
+pub(crate) use crate::text::passwords::without_passwords;
 use crate::text::width::{error_columns, wrapped_message};
 
 /// The tip for a feature that this build lacks.

@@ -23,7 +23,7 @@ fn main() -> ExitCode {
     };
 
     // The message may quote an argument or a variable that is an address.
-    let message = idgen::lease::folder_name::without_passwords(&message);
+    let message = idgen::lease::folder_name::without_passwords(&message, std::env::args_os());
     message.lines().for_each(|line| eprintln!("{}", idgen::input::escaped(line)));
     ExitCode::from(if is_usage { 2 } else { 1 })
 }

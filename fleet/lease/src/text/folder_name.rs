@@ -3,6 +3,7 @@
 //! `postgres://app:secret@db/shop` is a valid relative path. If each machine created that folder, they
 //! would all issue the same numbers. Such folders may exist already, and their paths contain passwords.
 
+use std::ffi::OsString;
 use std::path::Path;
 
 use idgen_address::password::hide_quoted;
@@ -42,14 +43,14 @@ pub fn hide_passwords(message: &str) -> String {
     hide_quoted(message, addresses)
 }
 
-/// Hides any password that a program's message quotes from a folder's path, from the command line,
-/// from an `IDGEN_` variable, or in a URL from a file.
+/// Hides any password that a program's message quotes from a folder's path, from one of its
+/// `arguments`, from an `IDGEN_` variable, or in a URL from a file.
 #[doc(hidden)]
 #[must_use]
-pub fn without_passwords(message: &str) -> String {
+pub fn without_passwords(message: &str, arguments: impl IntoIterator<Item = OsString>) -> String {
     let ours =
         std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
-    let words = std::env::args_os().chain(ours.map(|(_, value)| value));
+    let words = arguments.into_iter().chain(ours.map(|(_, value)| value));
     let words = words.map(|word| word.to_string_lossy().into_owned());
     let message = hide_quoted(&hide_passwords(message), words);
 
@@ -88,10 +89,10 @@ mod tests {
     #[test]
     fn a_quoted_line_is_shown_without_the_password_in_its_url() {
         let message = |password| format!("'URL=postgres://app:{password}@db/shop' is no id");
-        assert_eq!(without_passwords(&message("secret")), message("…"));
+        assert_eq!(without_passwords(&message("secret"), []), message("…"));
 
         let advice = "run `idgen store check 'redis://cache:6379?fleet=1'`, or ask ann@example.org";
-        assert_eq!(without_passwords(advice), advice);
+        assert_eq!(without_passwords(advice, []), advice);
     }
 
     #[test]

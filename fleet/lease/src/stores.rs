@@ -4,7 +4,7 @@
 pub mod conformance;
 mod fences;
 pub(crate) mod folder;
-pub(crate) mod following;
 mod host;
 pub(crate) mod notes;
+pub(crate) mod pair;
 pub mod remote;

@@ -170,7 +170,7 @@ impl RemoteStore {
 /// ```
 #[derive(Clone, Debug)]
 pub struct Following {
-    node_ids: moving::Following,
+    node_ids: moving::StorePair,
     from: Arc<dyn SequenceStore>,
     next: RemoteStore,
     /// Whether a read of sequences has asked the next store. No other memory depends on it.
@@ -195,7 +195,7 @@ impl Following {
         // the move proves that this is the right one.
         next.client.terms.place = None;
         next.client.terms.accepts_doubtful_server = true;
-        let node_ids = moving::Following::new(from.records(), next.client.clone());
+        let node_ids = moving::StorePair::new(from.records(), next.client.clone());
         let from: Arc<dyn SequenceStore> = match from {
             Source::Folder(store) => Arc::new(FileSequences::beside(store)),
             Source::Server(store) => Arc::new(store.clone()),

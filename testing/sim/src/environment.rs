@@ -7,7 +7,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, Timebase, UnixTime};
 use idgen_lease::fleet::{Records, Reserve};
-use idgen_lease::moving::Following;
+use idgen_lease::moving::StorePair;
 use idgen_lease::remote::{Client, Margins, Terms};
 use idgen_lease::{FileStore, Realm, Store, Wanted};
 use idgen_testkit::{Oracle, SplitMix64};
@@ -178,7 +178,7 @@ impl Environment {
         let store = self.records(site, disk, time, takes_over);
         let next = follows.then(|| self.client(site + 1, disk, time, takes_over)).flatten();
         PlacedStore(match next {
-            Some(next) => Arc::new(Following::new(store, next)),
+            Some(next) => Arc::new(StorePair::new(store, next)),
             None => store,
         })
     }

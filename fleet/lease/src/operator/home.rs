@@ -12,7 +12,7 @@ use idgen_address::place_checksum;
 
 use crate::StoreError;
 use crate::rules::records::{Records, put_note};
-use crate::stores::following::key_of_source;
+use crate::stores::pair::key_of_source;
 use crate::stores::remote::Client;
 
 /// The key of the note. Its text is the format 1, `.TIME`, and then `.CHECKSUM` for each place.

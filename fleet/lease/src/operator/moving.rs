@@ -3,7 +3,7 @@
 //! A *sealed* store grants nothing more. To *fence* a namespace is to make the next renewal of each
 //! holder fail. A node id's *mark* is the end of its last window.
 //!
-//! [`run`] is the operator's part, and [`Following`] is the part of a process that goes along.
+//! [`run`] is the operator's part, and [`StorePair`] is the part of a process that goes along.
 //!
 //! | step | source | target |
 //! |---|---|---|
@@ -29,4 +29,4 @@ pub use copy::Copied;
 pub use steps::{Arrival, arrival, source_of};
 pub use steps::{Moved, run};
 
-pub use crate::stores::following::Following;
+pub use crate::stores::pair::StorePair;

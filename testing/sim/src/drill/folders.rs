@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use idgen_lease::FileStore;
 use idgen_lease::change::{self, Proposal};
 use idgen_lease::fleet::{Door, Records};
-use idgen_lease::moving::{self, Following};
+use idgen_lease::moving::{self, StorePair};
 use idgen_lease::remote::{Client, Terms};
 
 use super::app::App;
@@ -41,7 +41,7 @@ impl Drill {
         self.machines += 1;
         let machine = Machine { number: self.machines, contents: Arc::default() };
         let disk = self.disk_of(&machine);
-        let store = Following::new(Arc::new(self.folder(&machine, &disk)), self.client(&disk)?);
+        let store = StorePair::new(Arc::new(self.folder(&machine, &disk)), self.client(&disk)?);
         let settings = (space, *realm(space).scheme(), None);
         let mut app = App::start(settings, Arc::new(store), disk, self.clock());
         // A new folder waits, because it may replace a removed one.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_lease::change::{Proposal, Stage, Vote, status};
 use idgen_lease::fleet::{Door, Nodes, Records};
-use idgen_lease::moving::{self, Following};
+use idgen_lease::moving::{self, StorePair};
 use idgen_lease::remote::Client;
 use idgen_lease::{Ask, FileStore, Store, StoreError, Wanted};
 use idgen_testkit::SplitMix64;
@@ -65,7 +65,7 @@ fn a_process_follows_though_the_source_forgot_the_seal_that_it_saw() {
         disk.faults().crash_in = Some(calls);
         run_move(&env, &disk).unwrap_err();
     }
-    let following = Following::new(Arc::new(source), target);
+    let following = StorePair::new(Arc::new(source), target);
     assert!(following.is_sealed().unwrap() && following.follow().is_err());
     empty(&env, 0);
     run_move(&env, &env.disk()).unwrap();
@@ -128,7 +128,7 @@ fn a_process_that_starts_during_a_move_waits_for_its_first_window() {
         let inner = env.clone();
         let move_now = move || run_move(&inner, &inner.disk()).unwrap();
         disk.faults().interlude = Some((calls, Box::new(move_now)));
-        let following = Following::new(Arc::new(source), target);
+        let following = StorePair::new(Arc::new(source), target);
         let mut hold = following.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
         let now = || realm.tick_at(env.true_time.unix_time()).unwrap();
         while now() < hold.begins() {
@@ -159,7 +159,7 @@ fn a_folder_with_a_next_store_keeps_its_answers_to_a_lease() {
     let time = Arc::new(HostClock::new(Arc::clone(&env.true_time)));
     let folder = FileStore::on("/state", env.disk(), time);
     let heartbeat = target.terms.time_to_live / 4;
-    let following = Following::new(Arc::new(folder.clone()), target.clone());
+    let following = StorePair::new(Arc::new(folder.clone()), target.clone());
     assert!(following.on_jump() == folder.on_jump() && folder.on_jump() != target.on_jump());
     let hold = following.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
     assert!(!hold.keep_period().is_zero() && hold.keep_period() < heartbeat);

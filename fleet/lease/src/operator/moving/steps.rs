@@ -21,7 +21,7 @@ use crate::operator::fleet;
 use crate::rules::fleet_record::{Door, Fleet, LONGEST_NOTE, unfinished_move};
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::terms::FleetTerms;
-use crate::stores::following::{key_of_move, key_of_source};
+use crate::stores::pair::{key_of_move, key_of_source};
 use crate::stores::remote::{Client, Margins};
 use crate::text::shell::{flag_for, quoted};
 use crate::{Remedy, StoreError};

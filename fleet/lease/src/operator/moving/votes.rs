@@ -20,8 +20,8 @@ use crate::rules::configuration::{Change, Stage};
 use crate::rules::fleet_record::Fleet;
 use crate::rules::margins::after;
 use crate::rules::records::Records;
-use crate::stores::following::key_of_source;
 use crate::stores::notes::{RECALLED, lineage, stored_change};
+use crate::stores::pair::key_of_source;
 use crate::{Remedy, StoreError};
 
 /// Fails if the move would undo a voted change, or if such a change would stop id generation after

@@ -22,7 +22,7 @@ use crate::{Ask, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, Sto
 /// the wrong next store does no harm. A holder keeps its node id through the move if it can, and
 /// finishes its current window.
 #[derive(Clone, Debug)]
-pub struct Following(Arc<Stores>);
+pub struct StorePair(Arc<Stores>);
 
 /// No other memory depends on the atomics, so relaxed ordering is enough.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ impl MoveProgress {
     }
 }
 
-impl Following {
+impl StorePair {
     /// Creates the store. Sends nothing yet.
     pub fn new(from: Arc<dyn Records>, to: Client) -> Self {
         let state = AtomicU64::new(MoveProgress::UNMOVED.pack());
@@ -238,7 +238,7 @@ impl Following {
 }
 
 #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
-impl Store for Following {
+impl Store for StorePair {
     fn acquire(
         &self,
         realm: &Realm,
@@ -299,7 +299,7 @@ impl Store for Following {
 /// A hold that takes the same block of node ids on the other store after a move.
 #[derive(Debug)]
 struct FollowingHold {
-    stores: Following,
+    stores: StorePair,
     realm: Realm,
     hold: Box<dyn Hold>,
     /// The store that `hold` belongs to.

@@ -1,4 +1,9 @@
-//! The keeper's early warnings, and the state that a scrape reads.
+//! The keeper's early warnings, and the report of a lease that a metrics scrape reads.
+//!
+//! The *keeper* is the thread that renews a lease. It warns of two things that do no harm yet: a
+//! clock that differs from the store's, and a missing *reserve*, the second node id with which a
+//! process outlasts an outage of the store. A [`Period`] is the part of a lease's life between two
+//! changes that the fleet has voted for.
 //!
 //! **Invariant:** a scrape takes no lock that is held during a request to the store.
 
@@ -11,7 +16,7 @@ use idgen_core::generator::ErasedGenerator;
 
 use crate::holder::state::{LeaseState, Observations, Period};
 use crate::process::lock;
-use crate::{ClockOffset, Event, LeaseProbe, LeaseReport, ReserveHealth};
+use crate::{Block, ClockOffset, Event, Lease, LeaseProbe, LeaseReport, ReserveHealth};
 
 /// How long a process may lack its reserve without a warning. A new reserve takes a while to open.
 const RESERVE_GRACE: Duration = Duration::from_secs(20);
@@ -59,6 +64,16 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         }
     }
 
+    /// Returns the state of the reserve, which counts as in use only during an outage.
+    fn reserve_report(&self, is_failing: bool) -> Option<ReserveHealth> {
+        let mut reserve = self.reserve_health()?;
+
+        // The reserve also serves the first call after an idle period, which is not an outage.
+        let was_outage_reported = self.process.here().is_reserve_reported.load(Ordering::Relaxed);
+        reserve.is_in_use &= was_outage_reported || is_failing;
+        Some(reserve)
+    }
+
     fn observations(&self) -> MutexGuard<'_, Observations> {
         lock(&self.process.here().observations)
     }
@@ -71,31 +86,73 @@ impl<G: ErasedGenerator + 'static> LeaseProbe for LeaseState<G> {
         }
 
         let period = self.current_period();
-        let lease = &period.lease;
-        let is_voted = lease.beginning_change().is_some();
-        let node = period.node().filter(|node| !node.is_abandoned());
+        let vote = VoteState::of(&period.lease);
+        let held = Held::in_period(period);
         let error = self.health().error().cloned();
+        let is_failing = error.is_some();
         let Observations { clock_offset, has_asked_for_reserve, .. } = *self.observations();
 
-        let mut reserve = if has_asked_for_reserve { self.reserve_health() } else { None };
-        if let Some(reserve) = &mut reserve {
-            // The reserve also serves the first call after an idle period, which is not an outage.
-            let is_reported = self.process.here().is_reserve_reported.load(Ordering::Relaxed);
-            reserve.is_in_use &= is_reported || error.is_some();
-        }
+        // A forked child takes a node id only when it needs one. Until then, it is healthy without.
+        let is_new_child = self.uses_parents_generator() && !is_failing;
+        let reserve = if has_asked_for_reserve { self.reserve_report(is_failing) } else { None };
 
         Some(LeaseReport {
-            namespace: lease.realm.namespace(),
-            voted_scheme: is_voted.then(|| *lease.realm.scheme()),
-            is_unsettled: is_voted && lease.check_settings().is_err(),
-            is_new_child: self.uses_parents_generator() && error.is_none(),
-            block: node.as_ref().and_then(|node| node.held()).map(|(block, _)| block),
-            window_end: node.map_or(0, |node| node.end()),
+            namespace: period.lease.realm.namespace(),
+            voted_scheme: match vote {
+                VoteState::NoVote => None,
+                VoteState::Settled | VoteState::Unsettled => Some(*period.lease.realm.scheme()),
+            },
+            is_unsettled: vote == VoteState::Unsettled,
+            is_new_child,
+            block: held.block,
+            window_end: held.window_end,
             error,
             reserve,
             clock_offset_seconds: clock_offset
                 .and_then(|offset| offset.recent_seconds(&SystemClock)),
         })
+    }
+}
+
+/// Where the layout, the range of node ids and the window length of a running lease come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum VoteState {
+    /// From the process's own settings. The fleet has not voted for a change.
+    NoVote,
+    /// From a vote of the fleet, and the process's own settings say the same.
+    Settled,
+    /// From a vote alone. If the store forgot the vote, the process would restart with old settings.
+    Unsettled,
+}
+
+impl VoteState {
+    fn of(lease: &Lease) -> Self {
+        if lease.beginning_change().is_none() {
+            Self::NoVote
+        } else if lease.check_settings().is_ok() {
+            Self::Settled
+        } else {
+            Self::Unsettled
+        }
+    }
+}
+
+/// The node ids that the process holds, and how long it may use them.
+struct Held {
+    block: Option<Block>,
+    /// The first tick after the window, or 0 without one.
+    window_end: u64,
+}
+
+impl Held {
+    fn in_period(period: &Period) -> Self {
+        match period.node() {
+            Some(node) if !node.is_abandoned() => {
+                Self { block: node.held().map(|(block, _)| block), window_end: node.end() }
+            }
+            // The process has not taken a node id yet, or has given it up.
+            _ => Self { block: None, window_end: 0 },
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::ops::{Deref, RangeInclusive};
 
 use idgen::layout::Kind;
-use idgen::succession::Succession;
+use idgen::succession::{Issuer, Succession};
 use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
 use idgen::{ParseIdError, Recipe, UnixTime};
 
@@ -143,11 +143,10 @@ impl Scheme {
     /// If the number is not an id of the scheme or its predecessor, or the scheme keeps no time.
     #[inline]
     pub fn time(&self, id: u128) -> Result<i128, Error> {
-        let time = self.with_scheme_of(id, |scheme| {
+        let time = self.decode(id, |scheme| {
             // `idgen::Scheme::time` is not inlined, and would decode the other fields too.
             scheme.timebase.map(|base| base.time_of(scheme.layout.unpack(id).tick))
         })?;
-        self.refuse_older_id(id)?;
 
         time.map(UnixTime::as_nanos)
             .ok_or_else(|| Error::invalid(format_args!("an id of {} has no time", self.name())))
@@ -158,8 +157,7 @@ impl Scheme {
     /// # Errors
     /// If the number is not an id of the scheme, or of the one that it has replaced.
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
-        let scheme = self.with_scheme_of(id, |scheme| *scheme)?;
-        self.refuse_older_id(id)?;
+        let scheme = self.decode(id, |scheme| *scheme)?;
 
         let layout = &scheme.layout;
         let parts = layout.unpack(id);
@@ -303,21 +301,24 @@ impl Scheme {
         }
     }
 
-    /// Refuses an id outside both ranges, which may be from a scheme that came before the
-    /// predecessor.
+    /// Like [`with_scheme_of`](Self::with_scheme_of), for a call that reads the id's fields. Those
+    /// would be wrong for an id of a scheme that came before the predecessor, so it is refused.
     #[inline]
-    fn refuse_older_id(&self, id: u128) -> Result<(), Error> {
-        if let Some(succession) = &self.succession
-            && let Some(since) = succession.predecessor().since
-            && succession.scheme_of(id).is_none()
-        {
-            return Err(Error::invalid(format_args!(
-                "{id} is not an id of {} from {since} onwards; to inspect an older id, use the earlier \
-                 configuration file",
-                self.scheme.name
-            )));
+    fn decode<R>(&self, id: u128, call: impl FnOnce(&idgen::Scheme) -> R) -> Result<R, Error> {
+        let Some(both) = &self.succession else { return self.with_scheme_of(id, call) };
+
+        match both.issuer_of(id) {
+            Issuer::Predecessor(scheme) | Issuer::Successor(scheme) => Ok(call(&scheme)),
+            Issuer::Unknown => self.with_scheme_of(id, call),
+            Issuer::PossiblyEarlier(since) => {
+                self.scheme.layout.check(id).map_err(Error::invalid)?;
+                Err(Error::invalid(format_args!(
+                    "{id} is not an id of {} from {since} onwards; to inspect an older id, use the \
+                     earlier configuration file",
+                    self.scheme.name
+                )))
+            }
         }
-        Ok(())
     }
 }
 

@@ -56,6 +56,20 @@ pub struct Succession {
     first_tick: u64,
 }
 
+/// Which scheme of a [`Succession`] has issued an id.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Issuer {
+    /// The old scheme, in the form that decodes the id.
+    Predecessor(Scheme),
+    /// The new scheme.
+    Successor(Scheme),
+    /// Neither. The old scheme began at this time, so the id may be from a scheme before it.
+    PossiblyEarlier(UnixTime),
+    /// Neither, and no earlier scheme is known.
+    Unknown,
+}
+
 impl Succession {
     /// Creates a succession, after checking that the successor's ids from `change` on cannot
     /// collide with an old id.
@@ -194,6 +208,19 @@ impl Succession {
             scheme.layout.check(word).is_ok() && scheme.time(word) >= self.predecessor.since
         };
         self.parts().find(|(_, ids)| ids.contains(&word)).map(|(scheme, _)| scheme).filter(fits)
+    }
+
+    /// Like [`scheme_of`](Self::scheme_of), but also tells the two schemes apart, and says why
+    /// neither decodes an id.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn issuer_of(&self, word: u128) -> Issuer {
+        match (self.scheme_of(word), self.predecessor.since) {
+            (Some(new), _) if self.successor_ids().contains(&word) => Issuer::Successor(new),
+            (Some(old), _) => Issuer::Predecessor(old),
+            (None, Some(since)) => Issuer::PossiblyEarlier(since),
+            (None, None) => Issuer::Unknown,
+        }
     }
 
     /// Parses a string in this encoding, or in each scheme's own. Returns `None` unless its value is

@@ -2,7 +2,7 @@
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::{self, Invalid, MAX_ID_BYTES, Options, Reader, excerpt};
-use idgen::succession::Succession;
+use idgen::succession::{Issuer, Succession};
 use idgen::{Recipe, Scheme, Timebase, UnixTime};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
 use serde_json::{Value, json};
@@ -192,9 +192,9 @@ fn scheme_of(recipe: &Recipe, text: Text<'_>, now: UnixTime) -> Option<Scheme> {
 
 /// Whether the successor could have generated this id by now.
 fn is_from_successor(both: &Succession, text: Text<'_>, now: UnixTime) -> bool {
-    let word = word(both, text, now).filter(|word| both.successor_ids().contains(word));
-    let time = word.and_then(|word| both.time(word));
-    time.is_some_and(|time| time.as_millis() <= now.as_millis() + CLOCKS_APART_MILLIS)
+    let Some(word) = word(both, text, now) else { return false };
+    let Issuer::Successor(scheme) = both.issuer_of(word) else { return false };
+    scheme.time(word).is_some_and(|time| time.as_millis() <= now.as_millis() + CLOCKS_APART_MILLIS)
 }
 
 fn word(both: &Succession, text: Text<'_>, now: UnixTime) -> Option<u128> {

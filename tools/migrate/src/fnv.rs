@@ -4,19 +4,23 @@
 //! # Source
 //! <http://www.isthe.com/chongo/tech/comp/fnv/>
 
-/// The hash of some bytes.
+use core::hash::Hasher;
+
+use ::fnv::FnvHasher;
+
+/// Returns the hash of some bytes.
 pub(crate) fn hash(bytes: &[u8]) -> u64 {
-    extended(0xcbf2_9ce4_8422_2325, bytes)
+    hash_all(&[bytes])
 }
 
-/// Continues a hash with more bytes.
-pub(crate) fn extended(mut hash: u64, mut bytes: &[u8]) -> u64 {
-    // This runs for each row, and an iterator is slow in an unoptimised build.
-    while let [byte, rest @ ..] = bytes {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        bytes = rest;
+/// Returns the hash of the concatenated parts.
+pub(crate) fn hash_all(parts: &[&[u8]]) -> u64 {
+    // `Hash::hash` would add each slice's length, in the machine's byte order.
+    let mut hasher = FnvHasher::default();
+    for part in parts {
+        hasher.write(part);
     }
-    hash
+    hasher.finish()
 }
 
 #[cfg(test)]
@@ -28,5 +32,6 @@ mod tests {
         assert_eq!(hash(b""), 0xcbf2_9ce4_8422_2325);
         assert_eq!(hash(b"a"), 0xaf63_dc4c_8601_ec8c);
         assert_eq!(hash(b"foobar"), 0x85944171f73967e8);
+        assert_eq!(hash_all(&[b"foo", b"bar"]), hash(b"foobar"));
     }
 }

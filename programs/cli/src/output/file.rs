@@ -1,4 +1,7 @@
 //! Atomic replacement of files: the old content stays until all of the new content is on the disk.
+//!
+//! `tempfile` creates and renames the new file. This module adds what a user expects of a command's
+//! output: it follows symbolic links, respects read-only files, and writes to devices and pipes.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Write};

@@ -370,6 +370,5 @@ pub(crate) fn stored_pass_number(number: usize) -> i64 {
 /// Hashes a pair of an old and a new id. Callers add up these hashes, which gives a checksum that
 /// does not depend on the order of the rows.
 pub(crate) fn digest(old: &str, new: &str) -> i64 {
-    let separated = fnv::extended(fnv::hash(old.as_bytes()), &[0]);
-    fnv::extended(separated, new.as_bytes()).cast_signed()
+    fnv::hash_all(&[old.as_bytes(), &[0], new.as_bytes()]).cast_signed()
 }

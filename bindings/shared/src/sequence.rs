@@ -36,7 +36,7 @@ pub struct Sequence(
 );
 
 struct Shared {
-    sequence: sequence::Sequence,
+    sequence: sequence::OpenSequence,
     all: Sequences,
     watched: WatchedSequence,
     place: String,
@@ -202,7 +202,7 @@ impl Sequence {
     }
 
     #[inline]
-    fn if_open(&self) -> Option<&sequence::Sequence> {
+    fn if_open(&self) -> Option<&sequence::OpenSequence> {
         if self.is_closed() {
             return None;
         }
@@ -213,7 +213,7 @@ impl Sequence {
 
     fn asking<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&sequence::Sequence) -> Result<T, Error> + Send + 'static,
+        ask: impl FnOnce(&sequence::OpenSequence) -> Result<T, Error> + Send + 'static,
     ) -> Pending<T> {
         let this = self.clone();
         Pending::blocking(move || ask(this.if_open().ok_or_else(Error::closed)?))

@@ -15,8 +15,8 @@
 use core::ops::Range;
 use core::time::Duration;
 
+use crate::buffer::MAX_NUMBER;
 use crate::error::Error;
-use crate::run::MAX_NUMBER;
 
 /// More slices would free numbers sooner, but a record has only 1,000 bytes.
 pub(crate) const SLICES: usize = 16;

@@ -49,7 +49,7 @@ pub enum Kind {
         reuse_after: Duration,
     },
     /// The count begins at 1 in each period, and is issued in a string with the date. No string comes
-    /// twice. It needs the feature `zones`; see [`take_texts`](crate::Sequence::take_texts).
+    /// twice. It needs the feature `zones`; see [`take_texts`](crate::OpenSequence::take_texts).
     Dated {
         /// Up to 64 bytes, such as `INV-{date}-{n:05}`. `{n}` is the count, and `{n:05}` pads it
         /// with zeros. `{date}` is the period, as 20261231, 202612 or 2026. `{year}`, `{month}`

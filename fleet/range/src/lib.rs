@@ -15,7 +15,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! [`Sequences`] opens a [`Sequence`] by name. A sequence issues [`Run`]s of consecutive
+//! [`Sequences`] returns an [`OpenSequence`] by name. A sequence issues [`Run`]s of consecutive
 //! numbers from a [`Buffer`], and refills the buffer from a [`SequenceStore`].
 //!
 //! Within one process, numbers increase. Across processes they are unique, but not ordered. Numbers
@@ -31,7 +31,7 @@
 //!
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
 //! store only provides compare-and-swap on an opaque string. All decisions are
-//! made in the modules `ledger`, `stopping` and [`moving`], based on the result of
+//! made in the modules `allocator`, `stopping` and [`moving`], based on the result of
 //! [`idgen_lease::verdict`]. If the store is an idgen server, that server makes the decisions.
 
 /// The crate's README, whose example is a test.
@@ -40,45 +40,39 @@
 pub struct Readme;
 
 mod advice;
+mod allocator;
 mod buffer;
 mod calendar;
 mod cycle;
 mod error;
 mod file;
-mod grant;
 mod kind;
-mod ledger;
-mod local;
 mod memory;
 pub mod moving;
 mod name;
 mod options;
-mod pace;
 mod record;
 pub mod recovery;
 mod rehearsal;
-mod run;
 mod sequence;
 mod sequences;
 #[doc(hidden)]
-pub mod served;
+pub mod server;
 mod status;
 mod stopping;
 mod store;
 mod stride;
 mod texts;
-mod update;
 mod workers;
 
-pub use buffer::Buffer;
+pub use buffer::{Buffer, MAX_NUMBER, Run};
 pub use calendar::Period;
 pub use error::{Error, Loss};
 pub use file::FileSequences;
 pub use kind::Kind;
 pub use name::{MAX_NAME_BYTES, check_name};
 pub use options::Options;
-pub use run::{MAX_NUMBER, Run};
-pub use sequence::Sequence;
+pub use sequence::OpenSequence;
 #[doc(hidden)]
 pub use sequence::check_count;
 #[doc(hidden)]

@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 
-use crate::ledger::Request;
+use crate::allocator::Request;
 use crate::record::Record;
 
 /// The memory has at least this many of the latest sequences, and at most twice as many.
@@ -18,7 +18,7 @@ pub(crate) struct Remembered {
     /// The record as last seen.
     pub(crate) record: Record,
     /// The smallest number above all issued numbers, or 0 if none was issued.
-    pub(crate) floor: u64,
+    pub(crate) high_water_mark: u64,
 }
 
 /// The remembered sequences by name. When `newer` is full, it replaces `older`.
@@ -33,9 +33,11 @@ pub(crate) struct Memory {
 impl Memory {
     /// Remembers a sequence, unless it has issued nothing, or greater numbers are remembered
     /// already.
-    pub(crate) fn note(&mut self, Remembered { record, floor }: Remembered) {
-        if floor == 0
-            || self.loss_check(&record.name).is_some_and(|last_seen| last_seen.floor > floor)
+    pub(crate) fn note(&mut self, Remembered { record, high_water_mark }: Remembered) {
+        if high_water_mark == 0
+            || self
+                .loss_check(&record.name)
+                .is_some_and(|last_seen| last_seen.high_water_mark > high_water_mark)
         {
             return;
         }
@@ -44,7 +46,7 @@ impl Memory {
             self.older = core::mem::take(&mut self.newer);
         }
         self.older.remove(&record.name);
-        self.newer.insert(record.name.clone(), Remembered { record, floor });
+        self.newer.insert(record.name.clone(), Remembered { record, high_water_mark });
     }
 
     /// The request that compares the store with what is remembered of this sequence.
@@ -57,6 +59,6 @@ impl Memory {
     }
 }
 
-fn to_request(Remembered { record, floor }: &Remembered) -> Request {
-    Request::loss_check(record.clone(), *floor)
+fn to_request(Remembered { record, high_water_mark }: &Remembered) -> Request {
+    Request::loss_check(record.clone(), *high_water_mark)
 }

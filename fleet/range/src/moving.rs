@@ -41,8 +41,7 @@ use crate::stopping::{TIMEOUT, change_history, has_existed, intact_record};
 pub use crate::stopping::{
     is_outdated, is_stopped, stop_all, stop_outdated, stop_unsafe, stop_with_leases,
 };
-use crate::store::{Entry, SequenceStore};
-use crate::update::{Decision, update};
+use crate::store::{Decision, Entry, SequenceStore, update};
 
 /// The result of [`copy`].
 #[derive(Clone, Debug)]

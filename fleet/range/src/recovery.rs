@@ -28,15 +28,15 @@ use std::sync::Arc;
 
 use idgen_core::UnixTime;
 
+use crate::allocator::{Allocator, Setting};
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
-use crate::ledger::{Ledger, Setting};
 use crate::moving::survey;
 use crate::name::{check_name, key};
 use crate::options::Options;
-use crate::pace::GROWTH;
 use crate::record::{History, STORE_KEY};
 use crate::rehearsal::Rehearsal;
+use crate::sequence::GROWTH;
 use crate::sequences::Sequences;
 use crate::status::Status;
 use crate::stopping::{loss_time, set_loss_time, stop_all};
@@ -263,7 +263,7 @@ impl Recovery {
         store: &Arc<dyn SequenceStore>,
         answers: &Answers,
     ) -> Result<Vec<Status>, Error> {
-        let ledger = Ledger::new(Arc::clone(store), Options::new(), None);
+        let allocator = Allocator::new(Arc::clone(store), Options::new(), None);
         let skip = match answers.skip {
             None if answers.all_stopped => Some(0),
             chosen => chosen,
@@ -287,9 +287,9 @@ impl Recovery {
             }
 
             if answers.none_missing {
-                ledger.confirm()?;
+                allocator.confirm()?;
             } else if !answers.nothing_was_lost {
-                ledger.record_incomplete()?;
+                allocator.record_incomplete()?;
                 // The store's record stays stopped. Forget the time of this loss, so that a later
                 // recovery does not take the waits for this loss as covering a new one.
                 set_loss_time(&**store, None)?;
@@ -315,8 +315,9 @@ fn continue_above(
     let &Issued { ref name, greatest, stride, limit, .. } = issued;
     check_name(name)?;
 
-    let ledger = Ledger::new(Arc::clone(store), Options { stride, limit, ..Options::new() }, None);
-    let stored = match ledger.read(name) {
+    let allocator =
+        Allocator::new(Arc::clone(store), Options { stride, limit, ..Options::new() }, None);
+    let stored = match allocator.read(name) {
         Ok(examined) => Some(Status::unbuffered(examined)),
         // The record is missing or damaged. Setting it is the repair.
         Err(Error::Unknown { .. } | Error::Stopped { .. }) => None,
@@ -375,14 +376,14 @@ fn continue_above(
             is_recovery: true,
             ..Setting::new(next, Some(kind))
         };
-        ledger.set(name, setting, None).map(drop)
+        allocator.set(name, setting, None).map(drop)
     };
 
     match continue_after(last_used(kind, greatest, old)) {
         // The sequence is running, and is already above that number.
         Err(Error::Backwards { .. }) => Ok(()),
         // The sequence is stopped, and only accepts a number above its stored one.
-        Err(Error::TooLow { .. }) => continue_after(ledger.read(name)?.record.next_number()),
+        Err(Error::TooLow { .. }) => continue_after(allocator.read(name)?.record.next_number()),
         done => done,
     }
 }

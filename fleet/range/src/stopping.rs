@@ -13,9 +13,8 @@ use idgen_core::UnixTime;
 
 use crate::error::{Error, Loss};
 use crate::name::key;
-use crate::record::{Decoded, History, Record, STORE_KEY, decode, encode, random};
-use crate::store::{Entry, SequenceStore};
-use crate::update::{Decision, update};
+use crate::record::{Decoded, History, Record, STORE_KEY, decode, encode};
+use crate::store::{Decision, Entry, SequenceStore, random, update};
 
 /// How long the write of one record is retried while other processes keep changing the record.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);

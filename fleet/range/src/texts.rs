@@ -4,9 +4,9 @@
 //! date has a fixed width. So the length of a string shows where the count ends, even without a
 //! separator, and two strings are equal only if their dates and counts are.
 
+use crate::buffer::Run;
 use crate::calendar::Period;
 use crate::error::Error;
-use crate::run::Run;
 
 const MAX_FORMAT_BYTES: usize = 64;
 

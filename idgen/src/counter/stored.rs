@@ -9,7 +9,7 @@ use idgen_fork::IgnorePoison;
 use idgen_fork::Wakeup;
 #[cfg(feature = "metrics")]
 use idgen_metrics::{Metrics, WatchedSequence};
-use idgen_range::{Options, Sequence, Sequences};
+use idgen_range::{OpenSequence, Options, Sequences};
 
 use crate::{OpenError, Place};
 
@@ -17,7 +17,7 @@ use crate::{OpenError, Place};
 const RELEASE_WAIT: Duration = Duration::from_secs(1);
 
 pub(super) struct Stored {
-    pub(super) sequence: Sequence,
+    pub(super) sequence: OpenSequence,
     #[cfg(feature = "metrics")]
     source: MetricsSource,
 }

@@ -14,7 +14,7 @@ use idgen::lease::StoreError;
 use idgen::lease::remote::Lending;
 use idgen_fork::IgnorePoison;
 use idgen_metrics::{Metrics, Throughput};
-use idgen_range::{Sequence, Sequences, Status, Texts};
+use idgen_range::{OpenSequence, Sequences, Status, Texts};
 use prometheus_client::collector::Collector;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
@@ -224,7 +224,11 @@ impl Service {
     }
 
     /// Opens an existing sequence.
-    pub(crate) async fn sequence(&self, caller: &Caller, name: &str) -> Result<Sequence, Refusal> {
+    pub(crate) async fn sequence(
+        &self,
+        caller: &Caller,
+        name: &str,
+    ) -> Result<OpenSequence, Refusal> {
         caller.check_namespace(name)?;
         if let Some(sequence) = self.sequences().cached(name) {
             return Ok(sequence);

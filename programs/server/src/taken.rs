@@ -1,6 +1,6 @@
 //! The forms in which a request takes numbers from a sequence.
 
-use idgen_range::{Error, Kind, Run, Sequence, Sequences, Texts};
+use idgen_range::{Error, Kind, OpenSequence, Run, Sequences, Texts};
 
 /// What a client can do with the numbers that it gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ impl Form {
     }
 
     /// Fails if the sequence has no numbers of this form. It does not contact the store.
-    pub(crate) fn check(self, sequence: &Sequence) -> Result<(), Error> {
+    pub(crate) fn check(self, sequence: &OpenSequence) -> Result<(), Error> {
         let why = match self {
             Self::Neighbours => match sequence.step() {
                 1 => return Ok(()),
@@ -47,7 +47,7 @@ impl Form {
     }
 
     /// Takes numbers from the buffer of a plain sequence, if it has them.
-    pub(crate) fn take_buffered(self, sequence: &Sequence, count: u64) -> Option<Run> {
+    pub(crate) fn take_buffered(self, sequence: &OpenSequence, count: u64) -> Option<Run> {
         if self == Self::Neighbours {
             self.check(sequence).ok()?;
         }
@@ -55,7 +55,7 @@ impl Form {
     }
 
     /// Takes from a sequence of any kind. May wait for the store.
-    pub(crate) fn take(self, sequence: &Sequence, count: u64) -> Result<Texts, Error> {
+    pub(crate) fn take(self, sequence: &OpenSequence, count: u64) -> Result<Texts, Error> {
         self.check(sequence)?;
         match self {
             Self::Texts => sequence.take_texts(count),
@@ -78,7 +78,7 @@ impl Taken for Texts {
 
 /// Opens a sequence. If the name is unknown because the sequence is elsewhere or may be lost, the
 /// error says that, and does not advise creating the sequence.
-pub(crate) fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, Error> {
+pub(crate) fn open_or_explain(sequences: &Sequences, name: &str) -> Result<OpenSequence, Error> {
     sequences.open(name).or_else(|error| match error {
         Error::Unknown { .. } => sequences.check_new(name).and(Err(error)),
         _ => Err(error),

@@ -10,7 +10,7 @@ use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
-use idgen_range::served::{Change, Description, Server};
+use idgen_range::server::{Change, Description, Server};
 use idgen_range::{Entry, Error, Kind, Loss, Run, SequenceStore, Stride};
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};

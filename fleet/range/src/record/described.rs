@@ -10,7 +10,7 @@ use crate::calendar::POSITIONS_PER_DATE;
 use crate::cycle::SLICES;
 use crate::error::Error;
 use crate::kind::Kind;
-use crate::served::Description;
+use crate::server::Description;
 
 /// The information from a server that a stored record does not have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -7,9 +7,9 @@
 use idgen_lease::verdict::{Sign, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::{Decoded, decode, random};
+use super::{Decoded, decode};
 use crate::error::{Error, Loss};
-use crate::store::{Entry, SequenceStore};
+use crate::store::{Entry, SequenceStore, random};
 
 /// The incarnation that a record notes: that of the store, or a placeholder that differs from it.
 /// It is stored as a plain string.

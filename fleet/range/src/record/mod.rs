@@ -143,29 +143,31 @@ impl Record {
         self.kind.check().is_ok() && self.granted.len() == slices
     }
 
-    /// The lowest `next` that a later record may have, if the process has used numbers below `floor`.
-    /// Only a plain sequence takes unused numbers back; in the other kinds, `next` never falls.
-    fn lowest_later_next(&self, floor: u64) -> u64 {
-        if self.kind.is_plain() { floor } else { floor.max(self.next) }
+    /// The lowest `next` that a later record may have, if the process has used numbers below
+    /// `high_water_mark`. Only a plain sequence takes unused numbers back; in the other kinds,
+    /// `next` never falls.
+    fn lowest_later_next(&self, high_water_mark: u64) -> u64 {
+        if self.kind.is_plain() { high_water_mark } else { high_water_mark.max(self.next) }
     }
 
     /// Returns whether this record, just read from the store, shows that writes were lost.
     ///
-    /// `last_seen` is the record as the process saw it earlier. `floor` is the smallest number that
-    /// is greater than every number the process has issued or buffered.
-    pub(crate) fn shows_lost_writes(&self, last_seen: &Self, floor: u64) -> bool {
+    /// `last_seen` is the record as the process saw it earlier. `high_water_mark` is the smallest
+    /// number that is greater than every number the process has issued or buffered.
+    pub(crate) fn shows_lost_writes(&self, last_seen: &Self, high_water_mark: u64) -> bool {
         if self.kind != last_seen.kind {
             // A kind is final, unless it was guessed for a lost record and an operator corrects it.
             let was_corrected = last_seen.undo == Some(Undo::Kind) && self.history.by_operator;
             return !was_corrected;
         }
 
-        let floor = last_seen.lowest_later_next(floor);
-        let went_back = self.next < floor.max(last_seen.first);
+        let high_water_mark = last_seen.lowest_later_next(high_water_mark);
+        let went_back = self.next < high_water_mark.max(last_seen.first);
         let was_recreated = self.history.is_recreated(last_seen.history.term);
 
         // A later term begins above all earlier ranges, unless the store has forgotten them.
-        let was_set_too_low = self.history.term != last_seen.history.term && self.first < floor;
+        let was_set_too_low =
+            self.history.term != last_seen.history.term && self.first < high_water_mark;
 
         // A stride or a limit that was chosen never returns to the unchosen default.
         let lost_stride = !self.has_stride && self.step != last_seen.step;
@@ -177,7 +179,7 @@ impl Record {
     /// Repairs the loss that [`shows_lost_writes`](Self::shows_lost_writes) detects: restores the
     /// stride and the limit, and moves `next` above the numbers that this process has issued or
     /// buffered.
-    pub(crate) fn repair_from_memory(&mut self, last_seen: &Self, floor: u64) {
+    pub(crate) fn repair_from_memory(&mut self, last_seen: &Self, high_water_mark: u64) {
         self.undo = None;
         if self.kind != last_seen.kind {
             if !self.kind.is_plain() {
@@ -201,8 +203,8 @@ impl Record {
         self.limit = self.limit.min(last_seen.limit);
         self.has_limit |= last_seen.has_limit;
 
-        let floor = last_seen.lowest_later_next(floor);
-        self.next = stride.round_up(self.next.max(floor).max(last_seen.first));
+        let high_water_mark = last_seen.lowest_later_next(high_water_mark);
+        self.next = stride.round_up(self.next.max(high_water_mark).max(last_seen.first));
         self.first = self.next;
     }
 
@@ -337,12 +339,6 @@ pub(crate) fn verified(text: &str) -> Option<&str> {
 
 fn checksum(json: &str) -> String {
     format!("{:08x}", crc32fast::hash(json.as_bytes()))
-}
-
-/// A random number above 0. It comes from the operating system, so a child of fork does not repeat
-/// its parent's numbers.
-pub(crate) fn random() -> Result<u64, Error> {
-    getrandom::u64().map(|number| number.max(1)).map_err(Error::unavailable)
 }
 
 #[cfg(test)]

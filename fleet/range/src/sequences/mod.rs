@@ -1,10 +1,9 @@
 //! Opens, creates and caches the sequences of one store, by name.
 //!
 //! An *open* sequence has a buffer in this process. For other sequences that the process has used,
-//! the [`Memory`] keeps enough to notice if the store loses their writes. The [`Ledger`] makes all
-//! requests to the store, which is *served* if it is an idgen server.
+//! the [`Memory`] keeps enough to notice if the store loses their writes. The [`Allocator`] makes all
+//! requests to the store.
 
-mod kinds;
 mod review;
 
 use core::fmt;
@@ -16,20 +15,22 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::IgnorePoison;
 use idgen_lease::PerProcess;
 
+use crate::allocator::{Allocator, Creator, Grant, Read, Request, Reservation, Setting};
+use crate::buffer::Run;
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
-use crate::ledger::{Creator, Ledger, Read, Request, Setting};
-use crate::memory::Memory;
+use crate::memory::{Memory, Remembered};
 use crate::name::{check_name, key};
 use crate::options::Options;
 use crate::record::{Examined, Record};
-use crate::sequence::{InheritedSequences, Sequence};
+use crate::sequence::{InheritedSequences, OpenSequence, check_count};
 use crate::status::Status;
 use crate::store::SequenceStore;
+use crate::texts::Texts;
 use crate::workers::Workers;
 pub use review::Reviewer;
 
-type ByName = HashMap<Box<str>, Sequence>;
+type ByName = HashMap<Box<str>, OpenSequence>;
 
 /// To check more sequences than this, `close` reads all records with one request.
 const MAX_SINGLE_READS: usize = 100;
@@ -42,7 +43,7 @@ const MAX_SINGLE_READS: usize = 100;
 /// has an example.
 #[derive(Clone)]
 pub struct Sequences {
-    ledger: Arc<Ledger>,
+    allocator: Arc<Allocator>,
     workers: Workers,
     open: Arc<PerProcess<RwLock<ByName>>>,
     inherited: InheritedSequences,
@@ -54,7 +55,19 @@ impl Sequences {
     /// Creates a handle for the sequences in `store`. This does not contact the store yet.
     #[must_use]
     pub fn new(store: Arc<dyn SequenceStore>, options: Options) -> Self {
-        Self::with_ledger(Ledger::new(store, options, None))
+        Self::with_allocator(Allocator::new(store, options, None))
+    }
+
+    /// Like [`new`](Self::new), for tests: buffers expire by the monotonic time of `clock`.
+    #[must_use]
+    pub fn with_clock(
+        store: Arc<dyn SequenceStore>,
+        options: Options,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        let mut allocator = Allocator::new(store, options, None);
+        allocator.clock = clock;
+        Self::with_allocator(allocator)
     }
 
     /// Like [`new`](Self::new), for a store that may have replaced this state folder.
@@ -69,19 +82,19 @@ impl Sequences {
         store: Arc<dyn SequenceStore>,
         options: Options,
     ) -> Self {
-        Self::with_ledger(Ledger::new(store, options, Some(state_folder.into())))
+        Self::with_allocator(Allocator::new(store, options, Some(state_folder.into())))
     }
 
     /// The sequence of this name, if this process has opened it.
     #[must_use]
     #[inline]
-    pub fn cached(&self, name: &str) -> Option<Sequence> {
+    pub fn cached(&self, name: &str) -> Option<OpenSequence> {
         self.by_name().get(name).cloned()
     }
 
     /// The sequences that this process has opened, sorted by name.
     #[must_use]
-    pub fn in_use(&self) -> Vec<Sequence> {
+    pub fn in_use(&self) -> Vec<OpenSequence> {
         let mut all: Vec<_> = self.by_name().values().cloned().collect();
         all.sort_unstable_by(|one, other| one.name().cmp(other.name()));
         all
@@ -91,15 +104,15 @@ impl Sequences {
     ///
     /// # Errors
     /// If the name is bad or unknown, or the record cannot be read.
-    pub fn open(&self, name: &str) -> Result<Sequence, Error> {
+    pub fn open(&self, name: &str) -> Result<OpenSequence, Error> {
         if let Some(sequence) = self.cached(name) {
             return Ok(sequence);
         }
 
         check_name(name)?;
         self.check_remembered(name)?;
-        let Examined { record, refusal } = self.ledger.read(name)?;
-        self.ledger.remember_store()?;
+        let Examined { record, refusal } = self.allocator.read(name)?;
+        self.allocator.remember_store()?;
         Ok(self.register_open(record, refusal))
     }
 
@@ -111,7 +124,7 @@ impl Sequences {
     /// # Errors
     /// As for `open`. Also [`Error::Stopped`] if the sequence is missing and the store is unconfirmed
     /// or may have lost data, because the sequence may then have existed before.
-    pub fn open_or_create(&self, name: &str) -> Result<Sequence, Error> {
+    pub fn open_or_create(&self, name: &str) -> Result<OpenSequence, Error> {
         self.open_or_create_at(name, 1)
     }
 
@@ -119,7 +132,7 @@ impl Sequences {
     ///
     /// # Errors
     /// As for [`create_if_new`](Self::create_if_new).
-    pub fn open_or_create_at(&self, name: &str, first: u64) -> Result<Sequence, Error> {
+    pub fn open_or_create_at(&self, name: &str, first: u64) -> Result<OpenSequence, Error> {
         match self.open(name) {
             Err(Error::Unknown { .. }) => {
                 self.create_if_new(name, first).and_then(|_| self.open(name))
@@ -149,8 +162,28 @@ impl Sequences {
     /// # Errors
     /// If the name is invalid or already exists, or `first` is greater than [`Options::limit`]. Also
     /// if the store may have lost records: recover it, or call [`set_next`](Self::set_next).
-    pub fn create(&self, name: &str, first: u64) -> Result<Sequence, Error> {
+    pub fn create(&self, name: &str, first: u64) -> Result<OpenSequence, Error> {
         self.create_as(Creator::Operator, name, &Kind::Plain, Some(first))
+    }
+
+    /// Creates a sequence of any [`Kind`]. It begins at `first`, or else at 1 or at the smallest
+    /// number of its cycle. The later periods of a dated sequence always begin at 1.
+    ///
+    /// If nothing shows whether the store is new or was emptied, `first` is required, and a cycle
+    /// issues nothing until its wait is over.
+    ///
+    /// # Errors
+    /// As for [`create`](Self::create), and without `first` as for
+    /// [`open_or_create`](Self::open_or_create). Also if the kind's settings are invalid, or do not
+    /// go with [`Options::stride`] or [`Options::limit`].
+    pub fn create_with(
+        &self,
+        name: &str,
+        kind: &Kind,
+        first: Option<u64>,
+    ) -> Result<OpenSequence, Error> {
+        let creator = if first.is_some() { Creator::Operator } else { Creator::FirstUse };
+        self.create_as(creator, name, kind, first)
     }
 
     /// Makes a sequence continue at `next`, rounded up to the next number of its
@@ -173,6 +206,14 @@ impl Sequences {
     /// stored number: see [`resume`](Self::resume).
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
         self.set(name, Setting::new(next, None))
+    }
+
+    /// Like [`set_next`](Self::set_next), and names the kind for a missing or damaged record.
+    ///
+    /// # Errors
+    /// As for `set_next`, and if the sequence has another kind.
+    pub fn set_next_with(&self, name: &str, kind: &Kind, next: u64) -> Result<(), Error> {
+        self.set(name, Setting::new(next, Some(kind)))
     }
 
     /// Like [`set_next`](Self::set_next), but accepts any [`Options::stride`].
@@ -209,7 +250,7 @@ impl Sequences {
     pub fn declare_nothing_lost(&self) -> Result<Vec<Status>, Error> {
         let stopped = self.list()?.into_iter().find(Status::is_stale);
         if let Some(error) = stopped.and_then(|status| status.error)
-            && self.ledger.is_former_replica()?
+            && self.allocator.is_former_replica()?
         {
             return Err(error);
         }
@@ -226,7 +267,7 @@ impl Sequences {
         // An earlier `resume` or `set_next` may have made cycles wait. That is now needless.
         for status in self.list()? {
             if status.kind.as_cycle().is_some()
-                && let Some(record) = self.ledger.undo_wait(&status.name)?
+                && let Some(record) = self.allocator.undo_wait(&status.name)?
             {
                 resumed.push(Status::unbuffered(Examined { record, refusal: None }));
             }
@@ -241,7 +282,7 @@ impl Sequences {
     /// lost the sequence; that loss is then recorded.
     pub fn check_new(&self, name: &str) -> Result<(), Error> {
         self.check_folder(name, None)?;
-        self.ledger.check_never_lost(name)
+        self.allocator.check_never_lost(name)
     }
 
     /// Checks that a new sequence would repeat no number of the folder that
@@ -251,7 +292,7 @@ impl Sequences {
     /// # Errors
     /// [`Error::InFolder`], or [`Error::WiderStride`] if the folder's sequence has a stride.
     pub fn check_folder(&self, name: &str, first: Option<u64>) -> Result<(), Error> {
-        self.ledger.check_folder(name, first)
+        self.allocator.check_folder(name, first)
     }
 
     /// Declares that no sequence is missing from the store.
@@ -263,7 +304,7 @@ impl Sequences {
     /// # Errors
     /// If the store is unavailable.
     pub fn confirm(&self) -> Result<(), Error> {
-        self.ledger.confirm()
+        self.allocator.confirm()
     }
 
     /// Checks that the store accepts writes, and changes no sequence.
@@ -271,7 +312,7 @@ impl Sequences {
     /// # Errors
     /// If the store is unavailable or read-only.
     pub fn check_writable(&self) -> Result<(), Error> {
-        self.ledger.check_writable()
+        self.allocator.check_writable()
     }
 
     /// Reads the state of one sequence from the store.
@@ -283,7 +324,7 @@ impl Sequences {
     /// If the name is bad or unknown, or the record cannot be read.
     pub fn status(&self, name: &str) -> Result<Status, Error> {
         check_name(name)?;
-        match (self.cached(name), self.ledger.read(name)) {
+        match (self.cached(name), self.allocator.read(name)) {
             (_, Err(error @ Error::Unavailable(_))) => Err(error),
             (Some(open), read) => open.reconcile_with_store(usable(read).as_ref()),
             (None, read) => read.map(Status::unbuffered),
@@ -299,7 +340,7 @@ impl Sequences {
             self.in_use().into_iter().map(|open| (key(open.name()), open)).collect();
 
         let mut all = Vec::new();
-        for (key, read) in self.ledger.read_all()? {
+        for (key, read) in self.allocator.read_all()? {
             all.push(match (open_by_key.remove(&key), read) {
                 (Some(open), read) => open.reconcile_with_store(usable(read).as_ref())?,
                 (None, Ok(examined)) => Status::unbuffered(examined),
@@ -332,12 +373,12 @@ impl Sequences {
     /// If the store is unavailable, or [`Options::timeout`] passes. Numbers that were not given
     /// back become gaps.
     pub fn close(&self) -> Result<(), Error> {
-        if self.ledger.served().is_some() {
-            return self.in_use().iter().try_for_each(Sequence::give_back);
+        if self.allocator.remote().is_some() {
+            return self.in_use().iter().try_for_each(OpenSequence::give_back);
         }
 
         let begun = SystemClock.monotonic();
-        let timeout = self.ledger.options.timeout;
+        let timeout = self.allocator.options.timeout;
         let check_deadline = || {
             if SystemClock.monotonic().saturating_sub(begun) > timeout {
                 let why = format!("not all unused numbers were given back within {timeout:?}");
@@ -358,18 +399,18 @@ impl Sequences {
     /// Compares the store with the `open` sequences and the remembered ones, and records any loss.
     fn record_losses(
         &self,
-        open: &[Sequence],
+        open: &[OpenSequence],
         check_deadline: impl Fn() -> Result<(), Error>,
     ) -> Result<(), Error> {
         let remembered = self.memory().loss_checks();
         let mut listed = HashMap::new();
         if open.len() + remembered.len() > MAX_SINGLE_READS {
-            listed.extend(self.ledger.entries()?.map(|entry| (entry.key.clone(), entry)));
+            listed.extend(self.allocator.entries()?.map(|entry| (entry.key.clone(), entry)));
         }
         // Where this returns `None`, the loops below read the single record.
         let listed_record = |name: &str| {
             let entry = listed.get(&key(name))?;
-            usable(self.ledger.examine(name, entry))
+            usable(self.allocator.examine(name, entry))
         };
 
         for sequence in open {
@@ -380,9 +421,9 @@ impl Sequences {
 
         for loss_check in &remembered {
             check_deadline()?;
-            let Request { last_seen, floor, .. } = loss_check;
+            let Request { last_seen, high_water_mark, .. } = loss_check;
             let is_intact = listed_record(&last_seen.name)
-                .is_some_and(|record| !record.shows_lost_writes(last_seen, *floor));
+                .is_some_and(|record| !record.shows_lost_writes(last_seen, *high_water_mark));
             if !is_intact {
                 self.run_loss_check(loss_check)?;
             }
@@ -390,9 +431,9 @@ impl Sequences {
         Ok(())
     }
 
-    fn with_ledger(ledger: Ledger) -> Self {
+    fn with_allocator(allocator: Allocator) -> Self {
         Self {
-            ledger: Arc::new(ledger),
+            allocator: Arc::new(allocator),
             workers: Workers::default(),
             open: Arc::default(),
             inherited: InheritedSequences::default(),
@@ -415,10 +456,10 @@ impl Sequences {
 
         let mut resumed = Vec::new();
         for name in stopped {
-            let record = self.ledger.resume(&name, accepts_loss)?;
+            let record = self.allocator.resume(&name, accepts_loss)?;
             resumed.push(Status::unbuffered(Examined { record, refusal: None }));
         }
-        self.ledger.resume_store(accepts_loss)?;
+        self.allocator.resume_store(accepts_loss)?;
         Ok(resumed)
     }
 
@@ -427,7 +468,7 @@ impl Sequences {
         self.check_remembered(name)?;
         match self.cached(name) {
             Some(sequence) => sequence.set_next(setting),
-            None => self.ledger.set(name, setting, None).map(drop),
+            None => self.allocator.set(name, setting, None).map(drop),
         }
     }
 
@@ -440,7 +481,7 @@ impl Sequences {
     /// Sends a request for no numbers, which records a loss if it finds one. Only an outage is an
     /// error here: any other failure is a state of the record, which its next reader gets.
     fn run_loss_check(&self, loss_check: &Request) -> Result<(), Error> {
-        match self.ledger.reserve(loss_check) {
+        match self.allocator.reserve(loss_check) {
             Err(error @ Error::Unavailable(_)) => Err(error),
             _ => Ok(()),
         }
@@ -452,17 +493,17 @@ impl Sequences {
         name: &str,
         kind: &Kind,
         first: Option<u64>,
-    ) -> Result<Sequence, Error> {
+    ) -> Result<OpenSequence, Error> {
         check_name(name)?;
         if self.cached(name).is_some() {
             return Err(Error::Exists { name: name.into() });
         }
         self.check_remembered(name)?;
 
-        let Some(served) = self.ledger.served() else {
-            return Ok(self.register_open(self.ledger.create(name, kind, first, creator)?, None));
+        let Some(remote) = self.allocator.remote() else {
+            return Ok(self.register_open(self.allocator.create(name, kind, first, creator)?, None));
         };
-        let (record, taken) = served.create(name, kind, first, creator)?;
+        let (record, taken) = remote.create(name, kind, first, creator)?;
         let sequence = self.register_open(record, None);
         if let Some(grant) = taken {
             sequence.buffer_first_grant(grant);
@@ -471,19 +512,19 @@ impl Sequences {
     }
 
     /// Adds a sequence to the open sequences, unless another thread has just done so.
-    fn register_open(&self, record: Record, refusal: Option<Error>) -> Sequence {
+    fn register_open(&self, record: Record, refusal: Option<Error>) -> OpenSequence {
         let mut open = self.open.here().write().ignore_poison();
         if let Some(sequence) = open.get(record.name.as_str()) {
             return sequence.clone();
         }
 
-        if open.len() >= self.ledger.options.max_open {
+        if open.len() >= self.allocator.options.max_open {
             drop_least_used(&mut open, &mut self.memory());
         }
-        let sequence = Sequence::new(
+        let sequence = OpenSequence::new(
             record,
             refusal,
-            Arc::clone(&self.ledger),
+            Arc::clone(&self.allocator),
             self.workers.clone(),
             self.inherited.clone(),
         );
@@ -501,9 +542,64 @@ impl Sequences {
     }
 }
 
+// Taking numbers without a buffer.
+impl Sequences {
+    /// Takes exactly `count` numbers from the store, bypassing the buffer. Each call writes to the
+    /// store, but leaves no gap. Use this in a process that makes only one request for numbers.
+    ///
+    /// # Errors
+    /// As for [`open`](Self::open) and [`OpenSequence::take`].
+    pub fn take_unbuffered(&self, name: &str, count: u64) -> Result<Run, Error> {
+        let request = self.exact_request(name, count)?;
+        request.last_seen.kind.check_has_numbers(name)?;
+        self.reserve_exactly(&request).map(|grant| grant.run)
+    }
+
+    /// Like [`take_unbuffered`](Self::take_unbuffered), for [`OpenSequence::take_texts`].
+    ///
+    /// # Errors
+    /// As for `take_unbuffered`.
+    pub fn take_texts_unbuffered(&self, name: &str, count: u64) -> Result<Texts, Error> {
+        let request = self.exact_request(name, count)?;
+        self.reserve_exactly(&request)?.texts(&request.last_seen.kind)
+    }
+
+    fn exact_request(&self, name: &str, count: u64) -> Result<Request, Error> {
+        check_name(name)?;
+        check_count(count)?;
+
+        let remembered = self.memory().loss_check(name);
+        let loss_check = match remembered {
+            Some(loss_check) => loss_check,
+            None => match self.allocator.read(name) {
+                Ok(examined) => Request::loss_check(examined.record, 0),
+                Err(unknown @ Error::Unknown { .. }) => {
+                    // That error advises creating the sequence, which is wrong if it was lost.
+                    self.check_new(name)?;
+                    return Err(unknown);
+                }
+                Err(error) => return Err(error),
+            },
+        };
+        Ok(Request { needed: count, size: count, ..loss_check })
+    }
+
+    fn reserve_exactly(&self, request: &Request) -> Result<Grant, Error> {
+        let Reservation { record, grant } = self.allocator.reserve(request)?;
+        let grant = grant?;
+
+        // Remember the numbers, so that a later request notices if the store forgets them.
+        let high_water_mark =
+            if record.kind.is_plain() { grant.run.last() + 1 } else { record.next };
+        self.memory().note(Remembered { record, high_water_mark });
+
+        grant.check_fresh(&request.last_seen.kind, self.allocator.clock.monotonic())
+    }
+}
+
 impl fmt::Debug for Sequences {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Sequences").field(&self.ledger.store).finish()
+        f.debug_tuple("Sequences").field(&self.allocator.store).finish()
     }
 }
 
@@ -518,7 +614,7 @@ fn usable(read: Read) -> Option<Record> {
 /// rarely needed.
 fn drop_least_used(open: &mut ByName, memory: &mut Memory) {
     let mut ranked: Vec<_> =
-        open.iter().map(|(name, sequence)| (sequence.usage(), name.clone())).collect();
+        open.iter().map(|(name, sequence)| (sequence.eviction_key(), name.clone())).collect();
     ranked.sort_unstable();
 
     for (_, name) in &ranked[..ranked.len().div_ceil(8)] {

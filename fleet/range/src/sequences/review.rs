@@ -14,9 +14,8 @@ use idgen_lease::PerProcess;
 
 use super::Sequences;
 use crate::error::Error;
-use crate::local::now;
 use crate::name::key;
-use crate::sequence::Sequence;
+use crate::sequence::{OpenSequence, now};
 use crate::status::Status;
 
 /// How many healthy sequences a review reads, and how many of those with an error.
@@ -50,7 +49,7 @@ impl Sequences {
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
         let open = self.used_by_this_process();
-        let all: Vec<_> = open.iter().map(Sequence::cached_status).collect();
+        let all: Vec<_> = open.iter().map(OpenSequence::cached_status).collect();
         let has_error = all.iter().any(|status| status.error.is_some());
 
         if let Some(review) = self.reviewer.begin_if_due(open, has_error) {
@@ -64,7 +63,7 @@ impl Sequences {
     #[doc(hidden)]
     #[must_use]
     pub fn cached_statuses(&self) -> Vec<Status> {
-        self.used_by_this_process().iter().map(Sequence::cached_status).collect()
+        self.used_by_this_process().iter().map(OpenSequence::cached_status).collect()
     }
 
     /// How many numbers this process has issued from the open sequences, and from those that it has
@@ -79,7 +78,7 @@ impl Sequences {
             .fold(dropped, u64::saturating_add)
     }
 
-    fn used_by_this_process(&self) -> Vec<Sequence> {
+    fn used_by_this_process(&self) -> Vec<OpenSequence> {
         let mut open = self.in_use();
         open.extend(self.inherited.in_use());
         open.sort_by(|one, other| one.name().cmp(other.name()));
@@ -100,7 +99,7 @@ impl Reviewer {
         }
     }
 
-    fn begin_if_due(&self, open: Vec<Sequence>, has_error: bool) -> Option<Review> {
+    fn begin_if_due(&self, open: Vec<OpenSequence>, has_error: bool) -> Option<Review> {
         let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
 
         let mut reviews = self.reviews();
@@ -122,7 +121,7 @@ impl Reviewer {
 /// A review that has begun. It ends when this value is dropped, even if the store panics.
 struct Review {
     reviewer: Reviewer,
-    open: Vec<Sequence>,
+    open: Vec<OpenSequence>,
     round: usize,
 }
 
@@ -141,7 +140,8 @@ impl Review {
 
         // Handles may have different logins, so each reads the records of its own sequences.
         let all = [failing, healthy].concat();
-        all.chunk_by(|one, next| Arc::ptr_eq(one.ledger(), next.ledger())).try_for_each(review_all)
+        all.chunk_by(|one, next| Arc::ptr_eq(one.allocator(), next.allocator()))
+            .try_for_each(review_all)
     }
 }
 
@@ -153,25 +153,25 @@ impl Drop for Review {
     }
 }
 
-fn is_failing(sequence: &Sequence) -> bool {
+fn is_failing(sequence: &OpenSequence) -> bool {
     sequence.cached_status().error.is_some()
 }
 
 /// Reviews a sequence, and returns whether its state has changed.
-fn review_one(sequence: &Sequence) -> Result<bool, Error> {
-    sequence.review(sequence.ledger().read(sequence.name()))
+fn review_one(sequence: &OpenSequence) -> Result<bool, Error> {
+    sequence.review(sequence.allocator().read(sequence.name()))
 }
 
-/// Reviews sequences that share a ledger.
-fn review_all(sequences: &[Sequence]) -> Result<(), Error> {
-    let ledger = match sequences {
+/// Reviews sequences that share an allocator.
+fn review_all(sequences: &[OpenSequence]) -> Result<(), Error> {
+    let allocator = match sequences {
         [] => return Ok(()),
         // In the language packages, each handle has one sequence, and must not list the whole store.
         [only] => return review_one(only).map(drop),
-        [first, ..] => first.ledger(),
+        [first, ..] => first.allocator(),
     };
 
-    let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
+    let mut reads: HashMap<_, _> = allocator.read_all()?.into_iter().collect();
     for sequence in sequences {
         let name = sequence.name();
         let unknown = || Err(Error::Unknown { name: name.into() });
@@ -181,7 +181,7 @@ fn review_all(sequences: &[Sequence]) -> Result<(), Error> {
 }
 
 /// Up to [`SAMPLE`] sequences. Each round continues where the previous one ended.
-fn sample(all: &[Sequence], round: usize) -> impl Iterator<Item = &Sequence> {
+fn sample(all: &[OpenSequence], round: usize) -> impl Iterator<Item = &OpenSequence> {
     let start = round.wrapping_mul(SAMPLE).checked_rem(all.len()).unwrap_or(0);
     all.iter().cycle().skip(start).take(SAMPLE.min(all.len()))
 }

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use idgen_fork::IgnorePoison;
-use idgen_range::{Error, Sequence, Sequences};
+use idgen_range::{Error, OpenSequence, Sequences};
 use tokio::time::Instant;
 use tracing::info;
 
@@ -21,7 +21,11 @@ pub(super) struct Creations {
 
 impl Creations {
     /// Like [`Sequences::open_or_create`], and logs a new sequence.
-    pub(super) fn open_or_create(&self, all: &Sequences, name: &str) -> Result<Sequence, Error> {
+    pub(super) fn open_or_create(
+        &self,
+        all: &Sequences,
+        name: &str,
+    ) -> Result<OpenSequence, Error> {
         match all.open(name) {
             Err(Error::Unknown { .. }) => self.create_if_new(all, name, 1)?,
             opened => return opened,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use idgen_lease::Remedy;
-use idgen_range::{Error, Kind, Options, Period, Sequence, Sequences};
+use idgen_range::{Error, Kind, OpenSequence, Options, Period, Sequences};
 use idgen_store::Source;
 use idgen_store::recovery::{Answers, Issued, Recovery, Role};
 
@@ -30,7 +30,7 @@ pub(super) enum Mishap {
 pub(super) struct Numbers {
     issued: BTreeMap<&'static str, BTreeSet<u64>>,
     /// Processes that notice no loss, because their buffers never run low.
-    holders: Vec<Sequence>,
+    holders: Vec<OpenSequence>,
     /// Until when the cycle may wait, because of a real loss.
     cycle_waits: Duration,
 }

@@ -9,7 +9,7 @@ use idgen::lease::ErrorKind;
 use idgen_client::Lender;
 use idgen_range::recovery::Recovery;
 use idgen_range::{
-    Error, FileSequences, Kind, Loss, Options, Period, Sequence, Sequences, State, Stride,
+    Error, FileSequences, Kind, Loss, OpenSequence, Options, Period, Sequences, State, Stride,
 };
 use idgen_rig::{PATIENCE, wait_until};
 use tempfile::{TempDir, tempdir};
@@ -55,7 +55,7 @@ fn patient() -> Options {
     Options::new().timeout(PATIENCE)
 }
 
-fn singly(sequence: &Sequence, count: usize) -> Vec<u64> {
+fn singly(sequence: &OpenSequence, count: usize) -> Vec<u64> {
     (0..count).map(|_| sequence.take(1).unwrap().first).collect()
 }
 
@@ -282,7 +282,7 @@ fn a_process_stops_if_the_store_has_lost_its_numbers() {
     fleet.replicas[0].kill();
     fs::remove_dir_all(fleet.folder.path().join("state")).unwrap();
     fleet.replicas[0].start();
-    let is_stopped = |it: &Sequence, count| {
+    let is_stopped = |it: &OpenSequence, count| {
         matches!(it.take(count), Err(Error::Stopped { loss: Loss::Forgotten, .. }))
     };
     assert!(is_stopped(&plain, 2_000) && is_stopped(&ordered, 1));

@@ -3,7 +3,7 @@
 //! A program may begin with the folder, and later be given a server without `idgen store move`. Its
 //! sequences would then begin at 1 again on that server.
 
-use super::Ledger;
+use super::Allocator;
 use crate::error::Error;
 use crate::file::FileSequences;
 use crate::name::key;
@@ -11,7 +11,7 @@ use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode};
 use crate::store::SequenceStore;
 use crate::stride::Stride;
 
-impl Ledger {
+impl Allocator {
     /// Fails if a new sequence could repeat numbers of the folder's sequence of the same name.
     /// `first` is the first number if the operator or the program has chosen it. It is `None` for
     /// the default, which says nothing about the folder's numbers.

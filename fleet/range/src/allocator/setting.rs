@@ -1,24 +1,61 @@
-//! The operator's commands on one sequence: set its next number, resume it after a possible loss,
-//! or undo such a step.
+//! Creates a sequence, sets its next number, resumes it after a possible loss, or undoes such a step.
+//!
+//! These are the only writes that choose a number, so each checks that it cannot be in use.
 //!
 //! After a possible loss of writes, a cycle cannot know which of its numbers are in use. So it
 //! *waits*: it treats all numbers as issued just now, until they may be reused. The record's field
 //! `undo` lets the operator cancel that wait, or correct a guessed kind, until the next number is
 //! issued.
 
+use core::num::NonZeroU64;
+
 use super::kinds::EarlierUse;
-use super::{Ledger, Setting, check_within_limit, write};
+use super::{Allocator, write};
+use crate::buffer::MAX_NUMBER;
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::{Examined, History, Record, SavedCycle, Undo, encode};
-use crate::store::Entry;
-use crate::update::Decision;
+use crate::record::{Examined, History, Record, SavedCycle, ServerReport, Undo, encode};
+use crate::store::{Decision, Entry};
+use crate::stride::Stride;
 
 /// A record has room for 1,000 bytes, and a move adds up to 75.
 const MAX_RECORD_BYTES: usize = 925;
 
-/// What [`Ledger::set`] finds in the store.
+/// How an operator wants a sequence to continue.
+#[derive(Clone, Copy)]
+pub(crate) struct Setting<'a> {
+    /// The next number to issue.
+    pub(crate) next: u64,
+    /// The kind, if the operator has named one.
+    pub(crate) kind: Option<&'a Kind>,
+    /// Whether the new stride may have numbers that the old one left to other stores.
+    pub(crate) may_widen_stride: bool,
+    /// Whether `next` may lie above the limit, which leaves the sequence exhausted.
+    pub(crate) may_exhaust: bool,
+    /// Whether `next` follows from the operator's answers in a recovery. After a restart of the
+    /// server, it may then be the stored number.
+    pub(crate) is_recovery: bool,
+}
+
+impl<'a> Setting<'a> {
+    /// A setting that must stay within the stride and the limit.
+    pub(crate) const fn new(next: u64, kind: Option<&'a Kind>) -> Self {
+        Self { next, kind, may_widen_stride: false, may_exhaust: false, is_recovery: false }
+    }
+}
+
+/// What causes a sequence to be created.
+#[derive(Clone, Copy)]
+pub(crate) enum Creator {
+    /// An operator declares that the numbers are unused.
+    Operator,
+    /// A program asks for a name that the store does not have. The name is either new, or the store
+    /// has lost its record.
+    FirstUse,
+}
+
+/// What [`Allocator::set`] finds in the store.
 enum Found {
     /// The store has no readable record. The name is new, or its record was lost or damaged.
     Missing,
@@ -85,7 +122,63 @@ impl Found {
     }
 }
 
-impl Ledger {
+impl Allocator {
+    /// Creates a sequence. Fails if the store shows signs of having forgotten sequences, and with
+    /// `Creator::FirstUse` also if the store is unconfirmed.
+    pub(crate) fn create(
+        &self,
+        name: &str,
+        kind: &Kind,
+        first: Option<u64>,
+        creator: Creator,
+    ) -> Result<Record, Error> {
+        let record = self.update(&key(name), |entry| {
+            match self.examine(name, entry) {
+                Err(Error::Unknown { .. }) => {}
+                Err(error) => return Err(error),
+                Ok(Examined { refusal: Some(Error::Moved), .. }) => return Err(Error::Moved),
+                Ok(_) => return Err(Error::Exists { name: name.into() }),
+            }
+
+            // On first use, 1 is only the default, and says nothing about the folder's numbers.
+            let is_first_explicit =
+                matches!(creator, Creator::Operator) || first.is_some_and(|first| first > 1);
+            self.check_folder(name, if is_first_explicit { first } else { None })?;
+
+            let history = match creator {
+                Creator::Operator => History::begun_by_operator(entry)?,
+                Creator::FirstUse => {
+                    self.check_never_lost(name)?;
+                    History::begun_by_first_use(entry)?
+                }
+            };
+
+            // A deployment script that runs again after a loss would repeat its first number.
+            let store = self.sync_store_record()?;
+            if store.loss != Some(Loss::Unconfirmed) {
+                store.check_complete(name)?;
+            }
+
+            // A cycle or a dated sequence must allow for numbers that were issued under this name
+            // before: in a store that was emptied, or in the state folder. When it is given no first
+            // number, `check_folder` fails if the folder has used the name.
+            let folder_has_used_name = || self.check_folder(name, None).is_err();
+            let may_be_in_use =
+                kind.reuses_numbers() && (store.loss.is_some() || folder_has_used_name());
+            let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
+
+            let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);
+            let next = first.unwrap_or(default_first);
+            let plain = self.plain_record(name, next, None, history)?;
+            check_within_limit(&plain)?;
+            write(self.apply_kind(plain, kind, None, earlier_use)?)
+        })?;
+
+        // A move to another store may have begun during the write, and missed this record.
+        self.check_unsealed()?;
+        Ok(record)
+    }
+
     /// Sets the next number. `last_seen` is the record as this process last saw it. If the store has
     /// lost the record, the stride, the limit and the kind come from `last_seen`.
     pub(crate) fn set(
@@ -94,8 +187,8 @@ impl Ledger {
         setting: Setting<'_>,
         last_seen: Option<&Record>,
     ) -> Result<Record, Error> {
-        if let Some(served) = self.served() {
-            return served.set(name, setting);
+        if let Some(remote) = self.remote() {
+            return remote.set(name, setting);
         }
 
         let Setting { next, kind, may_widen_stride, may_exhaust, is_recovery } = setting;
@@ -139,6 +232,40 @@ impl Ledger {
         // A move to another store may have begun during the write, and missed this record.
         self.check_unsealed()?;
         Ok(record)
+    }
+
+    /// Builds the record of a sequence that is being created or set. The stride and the limit come
+    /// from the options, or else from `old`.
+    fn plain_record(
+        &self,
+        name: &str,
+        next: u64,
+        old: Option<&Record>,
+        history: History,
+    ) -> Result<Record, Error> {
+        let stride = self.options.stride.or(old.map(Record::stride)).unwrap_or(Stride::ALL);
+        let limit = self.options.limit.or(old.map(|old| old.limit)).unwrap_or(MAX_NUMBER);
+        let next = stride.round_up(next);
+
+        if limit > MAX_NUMBER {
+            let why = format!("the limit {limit} is too large; the maximum is {MAX_NUMBER}");
+            return Err(Error::BadValue { why });
+        }
+
+        Ok(Record {
+            name: name.into(),
+            next,
+            first: next,
+            step: NonZeroU64::new(stride.step()).unwrap_or(NonZeroU64::MIN),
+            has_stride: self.options.stride.is_some() || old.is_some_and(|old| old.has_stride),
+            limit,
+            has_limit: self.options.limit.is_some() || old.is_some_and(|old| old.has_limit),
+            kind: Kind::Plain,
+            granted: Vec::new(),
+            undo: None,
+            history,
+            server_report: ServerReport::default(),
+        })
     }
 
     /// Classifies `entry` for [`set`](Self::set).
@@ -253,4 +380,15 @@ fn resolve_kind<'a>(old: Option<&'a Record>, wanted: Option<&'a Kind>) -> Result
         (Some(old), _) => Ok(&old.kind),
         (None, wanted) => Ok(wanted.unwrap_or(&Kind::Plain)),
     }
+}
+
+/// Fails if a new plain record has no number to issue.
+fn check_within_limit(Record { name, next, limit, .. }: &Record) -> Result<(), Error> {
+    if next > limit {
+        let why = format!(
+            "the number {next} is above the limit of the sequence '{name}', which is {limit}"
+        );
+        return Err(Error::BadValue { why });
+    }
+    Ok(())
 }

@@ -4,9 +4,9 @@
 
 use idgen_core::UnixTime;
 
+use crate::buffer::Run;
 use crate::error::Error;
 use crate::kind::Kind;
-use crate::run::Run;
 use crate::stride::Stride;
 
 /// The requests that a server answers. Only `numbers` and `put` can create a sequence.

@@ -1,7 +1,7 @@
 //! Detects that a store has lost whole sequences. For that, each store has one extra record about
 //! itself, called its *own record*.
 //!
-//! **Invariant:** only [`Ledger::confirm`] clears a loss that a process has recorded here.
+//! **Invariant:** only [`Allocator::confirm`] clears a loss that a process has recorded here.
 //!
 //! **Invariant:** a store without this record may have been emptied, and its record begins as
 //! *unconfirmed*. The exception is a blank store that [counts as new](crate::SequenceStore::is_new_if_blank).
@@ -9,18 +9,17 @@
 //! A sequence's record can show that it has lost writes, but not that it is gone. Without this
 //! extra record under `STORE_KEY`, a lost sequence would look new, and begin at 1 again.
 //!
-//! The record's *term* is a random number that changes when the record is created or confirmed. A
-//! *seal* marks a store that takes part in a move. The store's *incarnation* changes whenever it may
-//! have lost writes.
+//! The record's term changes when it is created or confirmed, and its seal marks the whole store as
+//! taking part in a move.
 
 use std::sync::atomic::Ordering;
 
-use super::Ledger;
+use super::Allocator;
 use crate::error::{Error, Loss};
-use crate::record::{Decoded, History, STORE_KEY, decode, encode, random};
-use crate::update::Decision;
+use crate::record::{Decoded, History, STORE_KEY, decode, encode};
+use crate::store::{Decision, random};
 
-/// What [`Ledger::sync_store_record`] finds in the store's own record.
+/// What [`Allocator::sync_store_record`] finds in the store's own record.
 pub(super) struct StoreState {
     term: u64,
     /// The sign, if any, that the store may have lost whole sequences.
@@ -45,11 +44,11 @@ enum Completeness {
     MayBeMissing,
 }
 
-impl Ledger {
+impl Allocator {
     /// Makes sure that this process has read the record under `STORE_KEY` at least once. The
     /// process can then detect data loss if the record disappears later.
     pub(crate) fn remember_store(&self) -> Result<(), Error> {
-        if self.store_term.load(Ordering::Relaxed) == 0 && self.served().is_none() {
+        if self.store_term.load(Ordering::Relaxed) == 0 && self.remote().is_none() {
             self.sync_store_record()?;
         }
         Ok(())
@@ -130,7 +129,7 @@ impl Ledger {
     /// Fails if `name`, which the store does not have, may belong to a sequence that it has lost.
     pub(crate) fn check_never_lost(&self, name: &str) -> Result<(), Error> {
         // A server makes this check when it creates the sequence.
-        if self.served().is_some() {
+        if self.remote().is_some() {
             return Ok(());
         }
 
@@ -154,7 +153,7 @@ impl Ledger {
     /// Returns whether the store [took over as a replica](crate::Entry::was_replica). An idgen server
     /// does not show that.
     pub(crate) fn is_former_replica(&self) -> Result<bool, Error> {
-        Ok(self.served().is_none() && self.store.read(STORE_KEY)?.was_replica)
+        Ok(self.remote().is_none() && self.store.read(STORE_KEY)?.was_replica)
     }
 
     /// Records that whole sequences may be missing.

@@ -1,25 +1,24 @@
-//! The rules that differ between the kinds of sequences: where a record begins, and what it grants.
+//! The rules of cycles and dated sequences: where a record begins, and what it grants.
 //!
 //! **Invariant:** `next` is a position that only grows, even if the sequence reuses its numbers. So
 //! all kinds detect data loss and move between stores as plain sequences do.
 //!
 //! A cycle's position is `lap * size + (number - low)`, and a dated sequence's is
 //! `date * POSITIONS_PER_DATE + count`. A *lap* is one pass through a cycle's numbers, which become
-//! free again in *slices*. A record's *term* changes whenever an operator sets the sequence.
+//! free again in *slices*.
 
 use core::time::Duration;
 
 use idgen_core::UnixTime;
 
-use super::{Ledger, Request};
+use super::{Allocator, Grant, Request};
+use crate::buffer::{MAX_NUMBER, Run};
 use crate::calendar::{CurrentPeriod, MAX_COUNT, POSITIONS_PER_DATE};
 use crate::cycle::{CLOCK_ERROR_SECONDS, Cycle, GRANT_LASTS, SLICES};
 use crate::error::Error;
-use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::MAX_NAME_BYTES;
 use crate::record::Record;
-use crate::run::{MAX_NUMBER, Run};
 use crate::stride::Stride;
 
 /// Whether processes may have issued numbers that a new record does not show.
@@ -31,7 +30,7 @@ pub(super) enum EarlierUse {
     Possible,
 }
 
-impl Ledger {
+impl Allocator {
     /// Gives a new record its kind, and turns its number into a position. `old` is the record that
     /// it replaces.
     pub(super) fn apply_kind(
@@ -77,45 +76,6 @@ impl Ledger {
             record.first = record.next;
         }
         Ok(())
-    }
-
-    /// Grants numbers, and moves the record past them. After an error the record is unchanged.
-    /// `empty_grant` is an empty grant, with the era and the monotonic time from before the request.
-    pub(super) fn grant(
-        &self,
-        record: &mut Record,
-        request: &Request,
-        empty_grant: Grant,
-    ) -> Result<Grant, Error> {
-        let Request { needed, size, .. } = *request;
-        let only_checks = needed == 0;
-        let was_set_meanwhile = record.history.term != request.last_seen.history.term;
-        // If an operator has just set the sequence much higher, a prefetch would buffer numbers far
-        // above all issued ones. If the store then lost that change, a recovery would not expect
-        // buffered numbers there, and could repeat them.
-        let is_prefetch_after_set = request.is_prefetch && was_set_meanwhile;
-        if only_checks || is_prefetch_after_set {
-            return Ok(empty_grant);
-        }
-
-        if let Some(cycle) = record.kind.as_cycle() {
-            let run = grant_of_cycle(record, cycle, request, self.now()?)?;
-            return Ok(Grant { run, expires: empty_grant.expires + GRANT_LASTS, ..empty_grant });
-        }
-
-        if let Kind::Dated { period, zone, .. } = &record.kind {
-            check_fits(record, needed, record.limit)?;
-            let now = self.now()?;
-            let current =
-                self.zones.period_at(zone, *period, now, record.next / POSITIONS_PER_DATE)?;
-            return grant_of_period(record, &current, request, now, empty_grant);
-        }
-
-        // An ordered sequence has no buffer, so it gets only the numbers that are needed.
-        let wanted = if record.kind.is_plain() { size } else { needed };
-        let run = next_range(record, request, wanted)?;
-        record.next = run.end();
-        Ok(Grant { run, ..empty_grant })
     }
 
     /// Checks that a record, which still has a number as `next`, can become one of this kind.
@@ -171,7 +131,7 @@ impl Ledger {
     }
 
     /// The store's time, in whole seconds since 1970.
-    fn now(&self) -> Result<u64, Error> {
+    pub(super) fn now(&self) -> Result<u64, Error> {
         let now = self.store.now()?;
 
         // A time of 0 in a record means "never". At the other end, a cycle's position is about the
@@ -184,8 +144,8 @@ impl Ledger {
     }
 }
 
-/// Does the work of [`Ledger::grant`] for a dated sequence.
-fn grant_of_period(
+/// Does the work of [`Allocator::grant`] for a dated sequence.
+pub(super) fn grant_of_period(
     record: &mut Record,
     period: &CurrentPeriod,
     request: &Request,
@@ -215,8 +175,8 @@ fn grant_of_period(
     Ok(Grant { run: Run { first, count, step: 1 }, date: period.date, expires, ..empty_grant })
 }
 
-/// Does the work of [`Ledger::grant`] for a cycle.
-fn grant_of_cycle(
+/// Does the work of [`Allocator::grant`] for a cycle.
+pub(super) fn grant_of_cycle(
     record: &mut Record,
     cycle: Cycle,
     request: &Request,
@@ -241,25 +201,8 @@ fn grant_of_cycle(
     Ok(Run { first: cycle.number(start), count, step: 1 })
 }
 
-/// The range for a request, cut off at the limit.
-fn next_range(record: &Record, request: &Request, size: u64) -> Result<Run, Error> {
-    // Near the limit, the new range may be too short by itself. It is still enough if it continues
-    // the process's last buffered range, and no operator has set the sequence between them.
-    let is_same_term = record.history.term == request.last_seen.history.term;
-    let adjacent_count = match request.tail {
-        Some(tail) if is_same_term && tail.end() == record.next => tail.count,
-        _ => 0,
-    };
-
-    let count = size.max(request.needed).min(record.remaining());
-    if count == 0 || count + adjacent_count < request.needed {
-        return Err(Error::Exhausted { name: record.name.clone(), limit: record.limit });
-    }
-    Ok(Run { first: record.next, count, step: record.step.get() })
-}
-
 /// Fails if no lap or period has `needed` numbers, so that waiting would not help.
-fn check_fits(record: &Record, needed: u64, most: u64) -> Result<(), Error> {
+pub(super) fn check_fits(record: &Record, needed: u64, most: u64) -> Result<(), Error> {
     if needed <= most {
         return Ok(());
     }

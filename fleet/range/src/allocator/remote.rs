@@ -1,5 +1,5 @@
 //! Takes the numbers of a sequence from an idgen [`Server`], for a process that has no direct
-//! access to the store. The server manages the records, so the rest of the ledger does not apply.
+//! access to the store. The server manages the records, so the rest of the allocator does not apply.
 //!
 //! The server never hands out a number twice, and takes none back. It records losses itself. A
 //! process only compares the answers with what it has issued, and stops on its own.
@@ -11,18 +11,16 @@
 //! sequence that the store has lost does not begin at 1 again.
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::restore;
 
-use super::{Creator, Ledger, Read, Request, Reservation, Setting};
+use super::{Allocator, Creator, Grant, Read, Request, Reservation, Setting, snapshot_generation};
+use crate::buffer::Run;
 use crate::calendar::POSITIONS_PER_DATE;
 use crate::cycle::GRANT_LASTS;
 use crate::error::{Error, Loss};
-use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
 use crate::record::{Examined, Record, unexpected_answer};
-use crate::run::Run;
-use crate::served::{Change, Description, Server};
+use crate::server::{Change, Description, Server};
 use crate::stride::Stride;
 use crate::texts::Format;
 
@@ -30,10 +28,10 @@ use crate::texts::Format;
 /// takes more as a range, which has a short answer and a higher limit.
 const MAX_ORDERED_TEXTS: u64 = 100;
 
-/// A ledger whose store is a server.
+/// An allocator whose store is a server.
 #[derive(Clone, Copy)]
-pub(crate) struct Served<'a> {
-    ledger: &'a Ledger,
+pub(crate) struct Remote<'a> {
+    allocator: &'a Allocator,
     server: &'a dyn Server,
 }
 
@@ -43,13 +41,13 @@ struct Taken {
     run: Run,
 }
 
-impl Ledger {
-    pub(crate) fn served(&self) -> Option<Served<'_>> {
-        self.store.server().map(|server| Served { ledger: self, server })
+impl Allocator {
+    pub(crate) fn remote(&self) -> Option<Remote<'_>> {
+        self.store.server().map(|server| Remote { allocator: self, server })
     }
 }
 
-impl Served<'_> {
+impl Remote<'_> {
     pub(super) fn read(self, name: &str) -> Read {
         self.examine(self.server.describe(name)?)
     }
@@ -83,10 +81,10 @@ impl Served<'_> {
         let is_first_use = matches!((creator, first), (Creator::FirstUse, Some(1)));
         // On first use, 1 is only the default, and says nothing about the folder's numbers.
         let explicit_first = if is_first_use { None } else { first };
-        self.ledger.check_folder(name, explicit_first)?;
+        self.allocator.check_folder(name, explicit_first)?;
         // A server cannot set a limit. If the options have one, `check_stride_and_limit` fails
         // below.
-        if is_first_use && self.ledger.options.limit.is_none() {
+        if is_first_use && self.allocator.options.limit.is_none() {
             return self.create_on_first_use(name);
         }
 
@@ -112,7 +110,7 @@ impl Served<'_> {
         Ok((record, None))
     }
 
-    /// As [`Ledger::set`].
+    /// As [`Allocator::set`].
     pub(super) fn set(self, name: &str, setting: Setting<'_>) -> Result<Record, Error> {
         let Setting { next, kind, may_widen_stride, .. } = setting;
         if may_widen_stride {
@@ -122,7 +120,7 @@ impl Served<'_> {
         let old = match self.read(name) {
             Ok(old) => Some(old),
             Err(Error::Unknown { .. }) => {
-                self.ledger.check_folder(name, Some(next))?;
+                self.allocator.check_folder(name, Some(next))?;
                 None
             }
             // The record is damaged or lost. Setting it is the repair.
@@ -152,13 +150,13 @@ impl Served<'_> {
         usable(self.examine(description))
     }
 
-    /// As [`Ledger::reserve`].
+    /// As [`Allocator::reserve`].
     pub(super) fn reserve(self, request: &Request) -> Result<Reservation, Error> {
         let Request { last_seen, needed, .. } = request;
         // An empty grant notes the time before the request, from which the numbers expire.
         let run = Run { first: last_seen.next, count: 0, step: last_seen.step.get() };
-        let expires = self.ledger.clock.monotonic() + GRANT_LASTS;
-        let empty_grant = Grant { run, date: 0, era: restore::era(), expires };
+        let expires = self.allocator.clock.monotonic() + GRANT_LASTS;
+        let empty_grant = Grant { run, date: 0, generation: snapshot_generation(), expires };
 
         // The server has two requests: one for finished strings, and one for a range.
         let is_short_ordered = last_seen.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS;
@@ -166,7 +164,7 @@ impl Served<'_> {
 
         // A request for a range would create a sequence that the store has lost, so read it first.
         // Also read it if its stride was wrong, which an operator may have corrected since.
-        let must_read = !asks_for_texts || self.ledger.stride_mismatch(last_seen).is_some();
+        let must_read = !asks_for_texts || self.allocator.stride_mismatch(last_seen).is_some();
         let Examined { mut record, refusal } = if must_read {
             self.read_and_check_for_loss(request)?
         } else {
@@ -201,7 +199,7 @@ impl Served<'_> {
 
     fn examine(self, description: Description) -> Read {
         let Examined { record, refusal } = description.into_record()?;
-        let refusal = refusal.or_else(|| self.ledger.stride_mismatch(&record));
+        let refusal = refusal.or_else(|| self.allocator.stride_mismatch(&record));
         Ok(Examined { record, refusal })
     }
 
@@ -209,8 +207,8 @@ impl Served<'_> {
     /// first request for numbers creates it, if the server allows that. Either way, the server
     /// chooses the stride.
     fn create_on_first_use(self, name: &str) -> Result<(Record, Option<Grant>), Error> {
-        let era = restore::era();
-        let expires = self.ledger.clock.monotonic();
+        let generation = snapshot_generation();
+        let expires = self.allocator.clock.monotonic();
         match self.server.put(name, Change::CreatePlain(1)) {
             // The caller is not an operator.
             Err(Error::Refused { .. }) => {}
@@ -227,13 +225,14 @@ impl Served<'_> {
         // Another process may have created the sequence first, with another kind or stride. The
         // number is then dropped.
         let is_usable = record.kind.is_plain() && stride_of(run) == record.stride();
-        let grant = if is_usable { Some(Grant { run, date: 0, era, expires }) } else { None };
+        let grant =
+            if is_usable { Some(Grant { run, date: 0, generation, expires }) } else { None };
         Ok((record, grant))
     }
 
     /// Fails if the options would give a sequence another stride or limit, which no request can do.
     fn check_stride_and_limit(self, old: Option<&Record>) -> Result<(), Error> {
-        let options = &self.ledger.options;
+        let options = &self.allocator.options;
 
         let old_stride = old.map_or(Stride::ALL, Record::stride);
         if options.stride.is_some_and(|stride| stride != old_stride) {
@@ -248,7 +247,7 @@ impl Served<'_> {
     }
 
     /// Reads a sequence that this process knows. Fails if the store has lost its numbers.
-    fn read_and_check_for_loss(self, Request { last_seen, floor, .. }: &Request) -> Read {
+    fn read_and_check_for_loss(self, Request { last_seen, high_water_mark, .. }: &Request) -> Read {
         let forgotten = || Error::stopped(&last_seen.name, Loss::Forgotten);
         let Examined { record, refusal } = match self.read(&last_seen.name) {
             Err(Error::Unknown { .. }) => return Err(forgotten()),
@@ -258,7 +257,7 @@ impl Served<'_> {
         // The server reports a cycle's number without its lap. A lower number is then normal, and
         // proves no loss.
         let is_same_cycle = record.kind == last_seen.kind && last_seen.kind.as_cycle().is_some();
-        if !is_same_cycle && record.shows_lost_writes(last_seen, *floor) {
+        if !is_same_cycle && record.shows_lost_writes(last_seen, *high_water_mark) {
             return Err(forgotten());
         }
         Ok(Examined { record, refusal })
@@ -270,10 +269,10 @@ impl Served<'_> {
     /// get lower numbers than the previous one. To keep this process's numbers increasing, the
     /// function discards such a range, and asks again for twice as many.
     fn take_range(self, record: &Record, request: &Request) -> Result<Run, Error> {
-        let Request { floor, tail, needed, .. } = *request;
+        let Request { high_water_mark, tail, needed, .. } = *request;
         let name = &record.name;
         let left = record.remaining();
-        if record.stride().round_up(floor) > record.limit {
+        if record.stride().round_up(high_water_mark) > record.limit {
             return Err(Error::Exhausted { name: name.clone(), limit: record.limit });
         }
 
@@ -286,16 +285,17 @@ impl Served<'_> {
         let size = if record.kind.is_plain() { request.size.max(needed) } else { needed };
 
         let begun = SystemClock.monotonic();
-        let timeout = self.ledger.options.timeout;
+        let timeout = self.allocator.options.timeout;
         let mut most = size;
         loop {
             let run = self.server.numbers(name, least, most.min(left).max(least))?;
-            if run.first >= floor {
+            if run.first >= high_water_mark {
                 return Ok(Run { count: run.count.min(size), ..run });
             }
             if SystemClock.monotonic().saturating_sub(begun) > timeout {
                 return Err(Error::unavailable(format!(
-                    "the server sent no numbers of '{name}' from {floor} on within {timeout:?}"
+                    "the server sent no numbers of '{name}' from {high_water_mark} on within \
+                     {timeout:?}"
                 )));
             }
             most = run.count.saturating_mul(2);
@@ -367,8 +367,8 @@ fn read_texts(record: &Record, texts: &[String]) -> Option<Taken> {
     }
 
     // Only the first strings were parsed. To check them all, format the run again and compare. The
-    // era and the expiry play no part in formatting.
-    let grant = Grant { run, date, era: 0, expires: GRANT_LASTS };
+    // snapshot generation and the expiry play no part in formatting.
+    let grant = Grant { run, date, generation: 0, expires: GRANT_LASTS };
     let expected = grant.texts(&record.kind).ok()?;
     if expected.iter().eq(texts.iter().cloned()) { Some(Taken { date, run }) } else { None }
 }

@@ -271,8 +271,6 @@
 
 #[cfg(feature = "config")]
 pub mod config;
-#[cfg(feature = "sequence")]
-mod counter;
 mod error;
 mod factory;
 #[cfg(feature = "gossip")]
@@ -288,6 +286,8 @@ mod place;
 pub mod prelude;
 mod recipe;
 mod schemes;
+#[cfg(feature = "sequence")]
+pub mod sequence;
 #[cfg(feature = "sql")]
 pub mod sql;
 #[cfg(feature = "lease")]
@@ -335,8 +335,6 @@ pub use place::{check_absolute, check_state_folder};
 #[cfg(feature = "config")]
 #[doc(inline)]
 pub use config::validate_config;
-#[cfg(feature = "sequence")]
-pub use counter::{Sequence, SequenceBuilder, Serial};
 #[cfg(all(feature = "dual", feature = "metrics"))]
 pub use ids::measure_dual;
 #[cfg(feature = "lease")]
@@ -347,6 +345,9 @@ pub use node_variable::NODE_VARIABLE;
 pub use open_error::OpenError;
 #[cfg(feature = "lease")]
 pub use place::{Place, STORE_VARIABLE, THIS_MACHINE};
+#[cfg(feature = "sequence")]
+#[doc(inline)]
+pub use sequence::{Sequence, SequenceBuilder, Serial};
 #[cfg(feature = "lease")]
 pub use state::{STATE_VARIABLE, state_folder};
 
@@ -450,9 +451,6 @@ pub use idgen_metrics as metrics;
 #[cfg(feature = "plan")]
 #[doc(inline)]
 pub use idgen_plan as plan;
-#[cfg(feature = "sequence")]
-#[doc(inline)]
-pub use idgen_range as sequence;
 /// Snowflake ids: 64-bit integers that sort by time.
 ///
 /// Generate them with [`Ids`], which leases a node id that no other process on the same store has:

@@ -1,6 +1,6 @@
 //! The functions of `idgen_sequence`.
 
-use idgen_binding::Sequence;
+use idgen_binding::SequenceHandle;
 
 use crate::boundary::{
     Chars, Failure, Out, Status, Text, answer, deep, free, handle, required, status,
@@ -23,19 +23,19 @@ extern "C" fn idgen_sequence_open(
     name: Text,
     store: Text,
     create_at: Option<&u64>,
-    sequence: Out<'_, Option<Box<Sequence>>>,
+    sequence: Out<'_, Option<Box<SequenceHandle>>>,
     error: Out<'_, Failure>,
 ) -> Status {
     handle(sequence, error, || {
         let name = name.required("name")?;
         let store = store.optional("store")?;
-        Sequence::open(name.into(), store.map(String::from), create_at.copied()).block()
+        SequenceHandle::open(name.into(), store.map(String::from), create_at.copied()).block()
     })
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_sequence_take(
-    sequence: Option<&Sequence>,
+    sequence: Option<&SequenceHandle>,
     count: u64,
     run: Out<'_, Run>,
     error: Out<'_, Failure>,
@@ -52,7 +52,7 @@ extern "C" fn idgen_sequence_take(
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_sequence_take_text(
-    sequence: Option<&Sequence>,
+    sequence: Option<&SequenceHandle>,
     text: Out<'_, NumberText>,
     error: Out<'_, Failure>,
 ) -> Status {
@@ -63,11 +63,14 @@ extern "C" fn idgen_sequence_take_text(
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn idgen_sequence_close(sequence: Option<&Sequence>, error: Out<'_, Failure>) -> Status {
-    status(error, || deep(|| sequence.map_or(Ok(()), Sequence::close)))
+extern "C" fn idgen_sequence_close(
+    sequence: Option<&SequenceHandle>,
+    error: Out<'_, Failure>,
+) -> Status {
+    status(error, || deep(|| sequence.map_or(Ok(()), SequenceHandle::close)))
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn idgen_sequence_free(sequence: Option<Box<Sequence>>) {
+extern "C" fn idgen_sequence_free(sequence: Option<Box<SequenceHandle>>) {
     free(sequence);
 }

@@ -18,7 +18,7 @@ type Any<'py> = Bound<'py, PyAny>;
 /// prepared it, unless `store` is a folder's path.
 #[pyclass(frozen, weakref, module = "idgen")]
 pub(crate) struct Sequence {
-    sequence: shared::Sequence,
+    sequence: shared::SequenceHandle,
     /// Whether a pickle may include the password.
     pickle_password: bool,
     /// The origin in the pickle that this handle was loaded from.
@@ -37,7 +37,8 @@ fn opening(
     pickle_password: bool,
 ) -> Result<Pending<Sequence>> {
     let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
-    let opening = shared::Sequence::open(name, store, create_at).within(process::prepare(py)?);
+    let opening =
+        shared::SequenceHandle::open(name, store, create_at).within(process::prepare(py)?);
     Ok(Pending::new(async move {
         Ok(Sequence { sequence: opening.await?, pickle_password, origin: None })
     }))
@@ -201,7 +202,7 @@ impl Sequence {
     /// Opens the sequence for a pickle.
     #[staticmethod]
     fn _open_copy(py: Python<'_>, name: String, origin: String) -> Result<Self> {
-        let opening = shared::Sequence::open_copy(name, origin.clone());
+        let opening = shared::SequenceHandle::open_copy(name, origin.clone());
         let sequence = wait(py, opening.within(process::prepare(py)?))?;
         Ok(Self { sequence, pickle_password: false, origin: Some(origin) })
     }

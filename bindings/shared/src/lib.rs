@@ -76,7 +76,7 @@ pub use pending::{Pending, SLICE};
 pub use prefixed::{parse_typeid, typeid};
 pub use public::PublicIds;
 pub use scheme::{IdBytes, Inspection, Scheme, form, uuid_of_name};
-pub use sequence::Sequence;
+pub use sequence::SequenceHandle;
 pub use time::{time_of_text, time_of_uuid};
 
 /// The version of the packages.

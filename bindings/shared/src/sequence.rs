@@ -1,4 +1,4 @@
-//! `Sequence`: a named sequence that can be closed.
+//! `SequenceHandle`: a named sequence that can be closed.
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,9 +29,9 @@ const FAILURE_LASTS: Duration = Duration::from_secs(2);
 ///
 /// A call that waits for the store takes up to 10 s.
 #[derive(Clone)]
-pub struct Sequence(
+pub struct SequenceHandle(
     Arc<Shared>,
-    /// Whether this handle was closed, though [others](Sequence::share) may be open.
+    /// Whether this handle was closed, though [others](SequenceHandle::share) may be open.
     Arc<AtomicBool>,
 );
 
@@ -47,7 +47,7 @@ struct Shared {
     sharers: Sharers,
 }
 
-impl Sequence {
+impl SequenceHandle {
     /// Opens a sequence in this store, which is given as in [`Options::store`](crate::Options).
     ///
     /// With `create_at`, a missing sequence is created, and begins at that number.
@@ -255,8 +255,8 @@ impl Drop for Shared {
     }
 }
 
-impl fmt::Debug for Sequence {
+impl fmt::Debug for SequenceHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sequence").field("name", &self.name()).finish_non_exhaustive()
+        f.debug_struct("SequenceHandle").field("name", &self.name()).finish_non_exhaustive()
     }
 }

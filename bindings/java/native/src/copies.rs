@@ -1,6 +1,6 @@
 //! The native methods that serialise a handle, so that another process can reopen it.
 
-use idgen_binding::Sequence;
+use idgen_binding::SequenceHandle;
 use jni::objects::{JClass, JString};
 use jni::sys::jboolean;
 use jni::{EnvUnowned, jni_mangle};
@@ -52,7 +52,7 @@ pub fn copy_sequence(
     origin: JString<'_>,
 ) -> Started {
     run(env, |env| {
-        let call = Sequence::open_copy(text(env, &name)?, text(env, &origin)?);
+        let call = SequenceHandle::open_copy(text(env, &name)?, text(env, &origin)?);
         Ok(Started::new(call, Outcome::of_sequence))
     })
 }

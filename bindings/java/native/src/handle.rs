@@ -1,6 +1,6 @@
 //! What a Java object owns in native memory.
 
-use idgen_binding::{Error, Ids, Kind, Pending, PublicIds, Scheme, Sequence};
+use idgen_binding::{Error, Ids, Kind, Pending, PublicIds, Scheme, SequenceHandle};
 use jni::objects::{JClass, JString};
 use jni::sys::jlong;
 use jni::{EnvUnowned, jni_mangle};
@@ -12,7 +12,7 @@ pub(crate) enum Handle {
     Ids(Slot<Ids>),
     Public(Box<PublicIds>),
     Scheme(Box<Scheme>),
-    Sequence(Slot<Sequence>),
+    Sequence(Slot<SequenceHandle>),
 }
 
 /// The address of a [`Handle`], as Java passes it.
@@ -71,7 +71,7 @@ impl Address {
     }
 
     #[inline(always)]
-    pub(crate) fn sequence(&self) -> Result<&Slot<Sequence>, Error> {
+    pub(crate) fn sequence(&self) -> Result<&Slot<SequenceHandle>, Error> {
         match self.handle() {
             Handle::Sequence(sequence) => Ok(sequence),
             _ => Err(wrong_type()),

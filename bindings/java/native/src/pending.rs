@@ -6,7 +6,7 @@
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use idgen_binding::{Error, Pending, Sequence};
+use idgen_binding::{Error, Pending, SequenceHandle};
 use jni::objects::{JClass, JObject};
 use jni::sys::jlong;
 use jni::{EnvUnowned, jni_mangle};
@@ -31,7 +31,7 @@ impl Outcome {
         Self::Longs(halves(id).into())
     }
 
-    pub(crate) fn of_sequence(sequence: Sequence) -> Self {
+    pub(crate) fn of_sequence(sequence: SequenceHandle) -> Self {
         Self::Opened(Handle::Sequence(Slot::new(sequence)))
     }
 }

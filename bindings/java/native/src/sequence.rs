@@ -6,7 +6,7 @@ use std::thread::{self, Thread};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
-use idgen_binding::{Run, Sequence, batch_size, guard};
+use idgen_binding::{Run, SequenceHandle, batch_size, guard};
 use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
 use jni::{EnvUnowned, jni_mangle};
@@ -33,7 +33,7 @@ pub fn open_sequence(
     run(env, |env| {
         let name = text(env, &name)?;
         let store = optional_text(env, &store)?;
-        let call = Sequence::open(name, store, create_at.try_into().ok());
+        let call = SequenceHandle::open(name, store, create_at.try_into().ok());
         Ok(Started::new(call, Outcome::of_sequence))
     })
 }

@@ -1,6 +1,6 @@
 //! The handle of a named sequence.
 
-use idgen_binding::{Run, Sequence, batch_size};
+use idgen_binding::{Run, SequenceHandle, batch_size};
 use napi::Env;
 use napi::bindgen_prelude::{BigInt, Object};
 use napi_derive::napi;
@@ -11,7 +11,7 @@ use crate::value::{Id, Variables, rejection, unsigned};
 
 #[napi]
 pub struct NativeSequence {
-    slot: Slot<Sequence>,
+    slot: Slot<SequenceHandle>,
 }
 
 #[napi(catch_unwind)]
@@ -23,7 +23,7 @@ pub fn open_sequence(
     variables: Variables,
 ) -> napi::Result<Object<'_>> {
     let first = create_at.map(|first| unsigned("the first number", &first)).transpose();
-    let call = Sequence::open(name, store, first.map_err(|error| rejection(*env, error))?);
+    let call = SequenceHandle::open(name, store, first.map_err(|error| rejection(*env, error))?);
     promise(env, call.within(variables.into()), |sequence| NativeSequence {
         slot: Slot::new(sequence),
     })
@@ -58,7 +58,7 @@ impl NativeSequence {
 
     #[napi(catch_unwind)]
     pub fn close<'env>(&self, env: &'env Env) -> napi::Result<Object<'env>> {
-        self.slot.close(env, Sequence::close)
+        self.slot.close(env, SequenceHandle::close)
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Options, Pending, Sequence, metrics, prometheus_metrics};
+use idgen_binding::{Error, Ids, Options, Pending, SequenceHandle, metrics, prometheus_metrics};
 use tempfile::TempDir;
 
 /// Returns the options for a scheme with a shard and four ids in a tick, so that batches must wait.
@@ -108,7 +108,8 @@ fn a_sequence_that_its_store_keeps_from_opening_is_not_ready() {
     let folder = tempfile::tempdir().unwrap();
     let file = narrow("unused", &folder).scheme;
     let working = folder.path().to_str().unwrap();
-    let open = |store: &str, first| Sequence::open("unopened".into(), Some(store.into()), first);
+    let open =
+        |store: &str, first| SequenceHandle::open("unopened".into(), Some(store.into()), first);
     let readiness = || -> Vec<String> {
         let series = "idgen_sequence_ready{sequence=\"unopened\"} ";
         metrics().lines().filter_map(|line| Some(line.strip_prefix(series)?.into())).collect()

@@ -11,6 +11,7 @@ import json
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
@@ -34,6 +35,7 @@ PATHS |= {f"idgen{entry[1:]}" for entry in json.loads(Path("package.json").read_
 CODE = texts(r"\.rs$")
 SCRIPTS = "\n".join(texts("^scripts/|^testing/(apps|fleet)/").values())
 MANIFESTS = "\n".join(texts(r"Cargo\.toml$").values())
+CRATES = structure.read_crates()
 
 # The words of each file, without comments.
 WORDS = {path: set(re.findall(r"\w+", re.sub(r"//.*", "", text))) for path, text in CODE.items()}
@@ -62,6 +64,9 @@ def code_spans(text):
 
 # ---- paths ---------------------------------------------------------------------------
 
+# A Rust source file, or a folder.
+MODULE = re.compile(r"[\w*/-]+\.rs|[a-z_]+(/[a-z_]+)*/")
+
 
 def exists(path):
     """Whether the repository has this path, which may contain `*` and `{one,other}`."""
@@ -83,6 +88,33 @@ def missing_paths(page, text):
         # A path that git ignores need not exist, because a program writes it later.
         if path.split("/")[0] in folders and not exists(path) and not exists(str(beside)):
             if git("check-ignore", "-q", path).returncode != 0:
+                yield f"there is no {path}"
+
+
+def missing_modules(page: str, text: str) -> Iterator[str]:
+    """Checks the architecture and the tables of READMEs, whose paths start within a crate: `text/age.rs`."""
+    is_architecture = page == structure.ARCHITECTURE
+    if not is_architecture and not page.endswith("README.md"):
+        return
+
+    section = [crate.folder for crate in CRATES.values() if page.startswith(f"{crate.folder}/")]
+    for line in BLOCK.sub("", text).splitlines():
+        spans = code_spans(line)
+        named_crates = [CRATES[span].folder for span in spans if span in CRATES]
+        if is_architecture and line.startswith("#"):
+            section = named_crates or ["*"]
+        is_row = line.startswith("|")
+        if not is_row and not is_architecture:
+            continue
+
+        # A row's first cell has whole paths, unless it is indented. Other text may omit leading folders.
+        is_indented = line.startswith("| ` ")
+        whole_paths = code_spans(line.split("|")[1]) if is_row and not is_indented else []
+        folders = [str(PurePosixPath(page).parent), *section, *named_crates]
+        for path in filter(MODULE.fullmatch, map(str.strip, spans)):
+            depths = ("", "src/") if path in whole_paths and not named_crates else ("", "*/")
+            candidates = [path, *(f"{folder}/{depth}{path}" for folder in folders for depth in depths)]
+            if not any(map(exists, candidates)):
                 yield f"there is no {path}"
 
 
@@ -228,6 +260,7 @@ def main():
         for found in (
             open_blocks(text),
             missing_paths(page, text),
+            missing_modules(page, text),
             # An upgrade step names what was removed.
             missing_names(text) if page != "CHANGELOG.md" else (),
             missing_messages(text),

@@ -1,8 +1,8 @@
-//! `Sequence`: a named sequence that can be closed.
+//! `SequenceHandle`: a named sequence that can be closed.
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
@@ -10,6 +10,7 @@ use idgen::lease::PerProcess;
 use idgen::metrics::WatchedSequence;
 use idgen::sequence::{self, Options, Sequences};
 use idgen::{ErrorKind, OpenError, Place};
+use idgen_fork::IgnorePoison;
 
 use crate::advice::Advice;
 use crate::exit::{Close, Listed};
@@ -28,14 +29,14 @@ const FAILURE_LASTS: Duration = Duration::from_secs(2);
 ///
 /// A call that waits for the store takes up to 10 s.
 #[derive(Clone)]
-pub struct Sequence(
+pub struct SequenceHandle(
     Arc<Shared>,
-    /// Whether this handle was closed, though [others](Sequence::share) may be open.
+    /// Whether this handle was closed, though [others](SequenceHandle::share) may be open.
     Arc<AtomicBool>,
 );
 
 struct Shared {
-    sequence: sequence::Sequence,
+    sequence: sequence::OpenSequence,
     all: Sequences,
     watched: WatchedSequence,
     place: String,
@@ -46,7 +47,7 @@ struct Shared {
     sharers: Sharers,
 }
 
-impl Sequence {
+impl SequenceHandle {
     /// Opens a sequence in this store, which is given as in [`Options::store`](crate::Options).
     ///
     /// With `create_at`, a missing sequence is created, and begins at that number.
@@ -201,7 +202,7 @@ impl Sequence {
     }
 
     #[inline]
-    fn if_open(&self) -> Option<&sequence::Sequence> {
+    fn if_open(&self) -> Option<&sequence::OpenSequence> {
         if self.is_closed() {
             return None;
         }
@@ -212,7 +213,7 @@ impl Sequence {
 
     fn asking<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&sequence::Sequence) -> Result<T, Error> + Send + 'static,
+        ask: impl FnOnce(&sequence::OpenSequence) -> Result<T, Error> + Send + 'static,
     ) -> Pending<T> {
         let this = self.clone();
         Pending::blocking(move || ask(this.if_open().ok_or_else(Error::closed)?))
@@ -233,7 +234,7 @@ impl Close for Shared {
         }
 
         // If this store has just failed, do not wait for it again.
-        let last = || LAST_FAILURE.here().lock().unwrap_or_else(PoisonError::into_inner);
+        let last = || LAST_FAILURE.here().lock().ignore_poison();
         if let Some((place, time, error)) = &*last()
             && *place == self.place
             && SystemClock.monotonic() < *time + FAILURE_LASTS
@@ -254,8 +255,8 @@ impl Drop for Shared {
     }
 }
 
-impl fmt::Debug for Sequence {
+impl fmt::Debug for SequenceHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sequence").field("name", &self.name()).finish_non_exhaustive()
+        f.debug_struct("SequenceHandle").field("name", &self.name()).finish_non_exhaustive()
     }
 }

@@ -1,9 +1,10 @@
 //! Shows the progress of a migration on a terminal.
 
 use std::io::Write as _;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use idgen::input::escaped;
+use idgen_fork::IgnorePoison;
 use idgen_migrate::{Phase, Watch};
 use indicatif::ProgressBar;
 
@@ -51,7 +52,7 @@ impl Progress {
     }
 
     fn shown(&self) -> MutexGuard<'_, Shown> {
-        self.shown.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shown.lock().ignore_poison()
     }
 }
 

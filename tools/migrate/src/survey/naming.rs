@@ -120,7 +120,7 @@ fn names_a_person(column: &str) -> bool {
 pub(super) fn names_a_measure(column: &str, table: &str) -> bool {
     const WORDS: &str = "quantity qty amount count total price cents size weight score rating \
         ratio downloads hours year month day status state type kind level priority rank position \
-        order version lft rgt";
+        order version flag lft rgt";
 
     let words = words_of(column);
     let Some(last) = words.last() else { return false };

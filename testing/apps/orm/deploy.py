@@ -143,7 +143,7 @@ class Client:
         for turn in itertools.count():
             if stop.is_set():
                 return
-            server, name = self.server, f"{self.number}-{turn}"
+            server, name = self.server, f"client{self.number}turn{turn}"
             user = self.call(server, f"/names/{name}")["id"]
             _, cleared, moved, deleted = (self.call(server, f"/users/{user}/tickets")["id"] for _ in range(4))
             for path in f"{cleared}/assign", f"{moved}/assign", f"{moved}/assign/{user}", f"{deleted}/delete":

@@ -5,18 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use super::{Carrier, Index, Plan, Reference};
-
-/// The lengths of a plan's lists before an adoption appends to them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Extent {
-    pub(crate) tables: usize,
-    pub(crate) carriers: usize,
-    pub(crate) indexes: usize,
-    pub(crate) references: usize,
-}
+use super::{Carrier, Extent, Index, Plan, Reference};
 
 /// The part of a plan that an adoption brings to the phase of the rest.
 #[derive(Clone, Debug)]

@@ -1,21 +1,9 @@
-//! References that have no foreign key, and that the operator has declared.
+//! Looks up what the operator has declared about a column that has no foreign key.
 //!
-//! Such a column can also hold values that are not ids of the migrated table: ids of other tables,
+//! A declared reference can also hold values that are not ids of the migrated table: ids of other tables,
 //! or 0 for "none". These values *pass*: the new column gets them unchanged.
 
-use serde::{Deserialize, Serialize};
-
-use super::{Carrier, Column, Plan};
-
-/// Which values of a declared column are ids of the migrated table.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Declared {
-    /// For a polymorphic reference: the column that names the referenced table, and the values that
-    /// stand for the migrated table.
-    pub(crate) when: Option<(Column, Vec<String>)>,
-    /// Whether 0 stands for no row.
-    pub(crate) zero: bool,
-}
+use super::{Carrier, Declared, Plan, Role};
 
 impl Plan {
     /// Returns the declaration of a column, or `None` if a foreign key leads to the column. A column
@@ -41,5 +29,20 @@ impl Plan {
     pub(crate) fn keeps_zero_default(&self, carrier: &Carrier) -> bool {
         matches!(carrier.column.constant_default(), Some("0" | "'0'"))
             && self.declared(carrier).is_some_and(|declared| declared.zero)
+    }
+
+    /// Lists the types of a column that have a role, each as `:TYPE_COLUMN=VALUE`. An empty string
+    /// stands for the whole column.
+    pub(crate) fn roles_of<'a>(&'a self, column: &str) -> Vec<(&'a str, Role)> {
+        let mut roles = Vec::new();
+        for (name, role) in self.declarations.roles.iter() {
+            if let Some(of_type) = name.strip_prefix(column)
+                && (of_type.is_empty() || of_type.starts_with(':'))
+                && let Some(role) = *role
+            {
+                roles.push((of_type, role));
+            }
+        }
+        roles
     }
 }

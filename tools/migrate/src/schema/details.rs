@@ -5,9 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
 use super::mariadb::Drift;
 use super::sparse::{ByName, ByTable};
-use super::{Declared, Extent, Repairs, Role, Settings};
+use super::{Column, Repairs, Role, Settings};
 use crate::object::Object;
 
 /// What the database has shown, beyond the plan's public lists.
@@ -54,6 +56,16 @@ pub(crate) struct ColumnDetails {
     pub(crate) had_foreign_key: bool,
     /// The settings that the old and the new column had when they last agreed.
     pub(crate) settings: Settings,
+}
+
+/// Which values of a declared column are ids of the migrated table.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Declared {
+    /// For a polymorphic reference: the column that names the referenced table, and the values that
+    /// stand for the migrated table.
+    pub(crate) when: Option<(Column, Vec<String>)>,
+    /// Whether 0 stands for no row.
+    pub(crate) zero: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -112,6 +124,15 @@ pub(crate) struct Progress {
     /// Whether the copies of a widening are replacing their tables, and the check after that has not
     /// passed yet.
     pub(crate) is_exchanging: bool,
+}
+
+/// The lengths of a plan's lists before an adoption appends to them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Extent {
+    pub(crate) tables: usize,
+    pub(crate) carriers: usize,
+    pub(crate) indexes: usize,
+    pub(crate) references: usize,
 }
 
 /// What each command derives from the database anew. It is never stored.

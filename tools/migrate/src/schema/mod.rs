@@ -72,6 +72,7 @@ mod per_table;
 mod plan;
 pub(crate) mod postgres;
 mod question;
+mod repair;
 mod revision;
 mod role;
 mod rowid;
@@ -82,14 +83,15 @@ pub(crate) mod sqlite;
 mod swap_questions;
 mod table;
 mod twins;
+mod unread;
 
-pub(crate) use adopted::{Backlog, Extent};
+pub(crate) use adopted::Backlog;
 pub use breakage::Breakage;
 pub(crate) use catalog::{Catalog, LossyIndex, UnsupportedFeature};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
-pub(crate) use damage::{Damage, Part, Unread};
-pub(crate) use declared::Declared;
-pub(crate) use details::{Declarations, Derived, Details, NarrowSequence, Progress, TableDetails};
+pub(crate) use details::{
+    Declarations, Declared, Derived, Details, Extent, NarrowSequence, Progress, TableDetails,
+};
 #[cfg(test)]
 pub(crate) use example::example;
 pub use finding::{Finding, Risk};
@@ -101,9 +103,11 @@ pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, KEY, LONGEST_SUFFIX, ROOT, suffixed};
 pub use plan::{Order, Plan};
 pub(crate) use question::Question;
-pub(crate) use revision::{Edit, PlannedIndex, Repair, Repairs};
+pub(crate) use repair::{Repair, Repairs};
+pub(crate) use revision::{Edit, PlannedIndex};
 pub use role::Role;
 pub(crate) use setting::{Setting, Settings};
 pub use source::{CountedKey, Counter};
 pub(crate) use sparse::ByName;
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};
+pub(crate) use unread::{Damage, Part, Unread};

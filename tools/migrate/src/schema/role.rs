@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Plan;
-
 /// What a column without a foreign key holds, if the migration does not change it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -16,21 +14,4 @@ pub enum Role {
     TextReference,
     /// It keeps its old ids, as a history table or a JSON document may, and so needs the mapping.
     OldIds,
-}
-
-impl Plan {
-    /// Lists the types of a column that have a role, each as `:TYPE_COLUMN=VALUE`. An empty string
-    /// stands for the whole column.
-    pub(crate) fn roles_of<'a>(&'a self, column: &str) -> Vec<(&'a str, Role)> {
-        let mut roles = Vec::new();
-        for (name, role) in self.declarations.roles.iter() {
-            if let Some(of_type) = name.strip_prefix(column)
-                && (of_type.is_empty() || of_type.starts_with(':'))
-                && let Some(role) = *role
-            {
-                roles.push((of_type, role));
-            }
-        }
-        roles
-    }
 }

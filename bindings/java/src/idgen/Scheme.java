@@ -200,14 +200,20 @@ public final class Scheme {
     /**
      * Returns the range of 128-bit ids with {@code from <= time < to}, if there are any.
      *
-     * <p>{@link UUID#compareTo} takes the top bit for a sign. A range that reaches this bit only in the future ends
-     * before it: for a UUIDv7 or a ULID, in the year 6429.
+     * <p>The bounds are for a database, which compares a UUID's bytes. {@link UUID#compareTo} takes the top bit of each
+     * half for a sign, so in Java, compare {@link #timeOf(UUID)} instead. A range that reaches the first bit only in
+     * the future ends before it: for a UUIDv7 or a ULID, in the year 6429.
      */
     public Optional<Range<UUID>> uuidsBetween(Instant from, Instant to) {
         return between(2 * Long.SIZE, from, to).map(ends -> {
             // Databases compare UUIDs without a sign, so a range with existing ids on both sides is right for them.
-            boolean isClamped = ends[0] > ends[2] && !hasReachedTopBit(from);
-            return new Range<>(uuid(ends, 0), new UUID(isClamped ? Long.MAX_VALUE : ends[2], ends[3]));
+            if (ends[0] <= ends[2] || hasReachedTopBit(from)) {
+                return new Range<>(uuid(ends, 0), uuid(ends, 2));
+            }
+
+            // The scheme's very last id, without its top bit, has the right version and variant.
+            long[] all = between(bits, from, Instant.MAX).orElseThrow();
+            return new Range<>(uuid(ends, 0), new UUID(all[2] & Long.MAX_VALUE, all[3]));
         });
     }
 

@@ -118,7 +118,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     /**
      * Returns unused numbers to the store if possible. This also happens when the process exits. A deserialised
-     * handle stays open.
+     * handle stays open. If the store does not answer, this throws an {@link UnavailableException} after closing.
      */
     @Override
     public void close() {

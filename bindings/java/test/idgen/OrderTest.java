@@ -58,6 +58,7 @@ class OrderTest {
         UUID id = Uuids.v7();
         Range<UUID> uuids = Scheme.of("uuid-v7").uuidsBetween(yesterday, YEAR_9999).orElseThrow();
         assertTrue(uuids.first().compareTo(id) < 0 && id.compareTo(uuids.last()) < 0, uuids.toString());
+        assertEquals(UUID.fromString("7fffffff-ffff-7fff-bfff-ffffffffffff"), uuids.last());
     }
 
     @Test

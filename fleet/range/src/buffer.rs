@@ -16,7 +16,7 @@ pub const MAX_NUMBER: u64 = i64::MAX.cast_unsigned();
 pub struct Run {
     /// The smallest number.
     pub first: u64,
-    /// How many numbers the run has; at least 1.
+    /// How many numbers the run has; at least 1 in every run that a caller gets.
     pub count: u64,
     /// The distance between neighbours: 1, unless the sequence has a [`Stride`](crate::Stride).
     pub step: u64,

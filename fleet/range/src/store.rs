@@ -2,7 +2,7 @@
 //!
 //! A store keeps one line of text, a *record*, under each key, and offers compare-and-swap on it. It
 //! does not understand the text. That is little enough for a folder, a SQL table, Redis, etcd and
-//! ZooKeeper, and it keeps every rule about numbers in one place, the module `allocator`.
+//! ZooKeeper, and it keeps every rule about numbers in this crate.
 //!
 //! All writes go through [`update`], which reads, decides and swaps until no other process has come
 //! between (optimistic concurrency control).
@@ -22,7 +22,7 @@ use crate::server::Server;
 ///
 /// - A key has at most 49 characters, all of which are `a` to `z`, digits or `-`.
 /// - A record is one line of at most 1,000 bytes.
-/// - No two writes have the same text.
+/// - A record never returns to an earlier text. A write can repeat the current one.
 pub trait SequenceStore: Send + Sync + fmt::Debug {
     /// Reads the record under `key`, together with the store's current
     /// [incarnation](Entry::incarnation): a string that changes whenever the store may have lost

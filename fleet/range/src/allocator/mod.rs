@@ -28,7 +28,7 @@
 //!
 //! # The other files
 //!
-//! Reserving from a plain sequence in a healthy store needs none of them.
+//! You can skip them to follow a reservation from a plain sequence in a healthy store.
 //!
 //! - `setting.rs` creates, sets and resumes a sequence.
 //! - `kinds.rs` has the rules of cycles and dated sequences.

@@ -76,7 +76,8 @@ fn parser() -> impl FnMut(String) -> String {
 fn scheme(path: &str) -> &'static str {
     match path {
         "name" => " uuid-v5",
-        "range" | "sql" | "migrate plan" | "migrate start" | "migrate rehearse" => " uuid-v7",
+        "range" | "sql" | "migrate plan" | "migrate start" | "migrate prepare"
+        | "migrate rehearse" => " uuid-v7",
         _ => "",
     }
 }
@@ -183,6 +184,7 @@ fn json_is_a_flag_without_a_value() {
     const WITHOUT_JSON: &str = "completions, serve, sql, public key, store sql, store range, \
         store reserve, store move, store recover, fleet propose, fleet abort, sequence confirm, \
         sequence resume, sequence from-database, sequence from-redis, sequence from-leaf, \
+        migrate prepare, migrate finish, \
         migrate pause, migrate resume, migrate export, migrate views, migrate rename, migrate forget, \
         migrate adopt, migrate repair, migrate segments find, migrate segments start, \
         migrate segments forget";

@@ -164,7 +164,8 @@ def apply_twice(scripts: dict[str, str], history_recipe: str, duplicates: int = 
 
 def plan(*flags: str) -> None:
     of_users = f"object_id:content_type_id={user_type()}"
-    declared = [*(f"--text-reference={table}.{of_users}" for table in TEXT_TABLES), "--keep-old-ids=history.user_id"]
+    declared = [f"--text-reference={table}.{of_users}" for table in TEXT_TABLES]
+    declared += ["--keep-old-ids=history.user_id", "--dismiss=history.new_user_id"]
     if HAS_TAGS:
         # The next version's model makes this column a BigIntegerField.
         declared += [f"--reference=tags.{of_users}", "--accept=orm"]
@@ -173,7 +174,8 @@ def plan(*flags: str) -> None:
     file = Path(answer_file())
     file.write_text("[views]\nused = true\n" if HAS_VIEWS else "")
     planned = migrate_json("plan", "users", "--to", SCHEME, "--answers", str(file), *declared, *flags, *ANSWERS)
-    file.write_text(file.read_text().replace('key-default = "?"', 'key-default = "accept"'))
+    text = file.read_text().replace('key-default = "?"', 'key-default = "accept"')
+    file.write_text(re.sub(r'(_archive_rollback\..*) = "\?"', r'\1 = "dismiss"', text))
 
     findings = str(planned["plan"]["findings"])
     assert findings.count("idgen migrate repair") == len(TEXT_TABLES)

@@ -115,7 +115,11 @@ impl Room {
 
     fn new(needed: f64, available: f64) -> Self {
         let needed = round_up(needed);
-        Self { bits_needed: bits_for(needed), bits: bits_for(available), needed, available }
+        let bits = bits_for(available);
+
+        // A field can hold less than its bits suggest: 6 node bits leave 62 node ids.
+        let least = if needed > available { bits + 1 } else { 0 };
+        Self { bits_needed: bits_for(needed).max(least), bits, needed, available }
     }
 
     fn scaled(self, unit: f64) -> Self {

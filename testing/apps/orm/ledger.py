@@ -205,7 +205,7 @@ def create_tables() -> None:
 def with_views(stack: ExitStack, load: Load, old: App) -> App:
     tables = ["users", "teams"]
     request = [*tables, "--to", "snowflake", "--answers", str(ANSWERS)]
-    load.migrate("plan", *request)
+    load.migrate("plan", *request, "--dismiss", "users.visits")
     # An ORM names its columns, and looks ids up only in their own tables.
     used = "true" if IS_RAILS else "true\nall-tables = true"
     answer(ANSWERS, {"used": used, "column-order": ACCEPT, "shared-ids": ACCEPT, **PINNED_KEYS})
@@ -231,7 +231,7 @@ def with_views(stack: ExitStack, load: Load, old: App) -> App:
 
 def without_views(stack: ExitStack, load: Load, old: App) -> App:
     request = ["users", "--to", "snowflake", "--answers", str(ANSWERS)]
-    load.migrate("plan", *request)
+    load.migrate("plan", *request, "--dismiss", "users.visits")
     answer(ANSWERS, {"key-default": ACCEPT, **PINNED_KEYS})
     load.migrate("prepare", *request)
 

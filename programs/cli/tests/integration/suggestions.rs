@@ -393,7 +393,7 @@ fn an_argument_in_the_wrong_place_is_explained() {
         ("generate --epoch 2099-01-01", 1, "the epoch is in the future"),
         (&format!("inspect --scheme leaf -{ID}"), 1, "the number is negative"),
         #[cfg(feature = "migrate")]
-        ("migrate users", 2, " plan, rehearse, start, "),
+        ("migrate users", 2, " plan, prepare, finish, "),
         #[cfg(feature = "migrate")]
         ("migrate plan sqlite:shop.db orders", 2, "put --database before"),
         #[cfg(feature = "stores")]

@@ -205,7 +205,9 @@ def create_tables() -> None:
 def with_views(stack: ExitStack, load: Load, old: App) -> App:
     tables = ["users", "teams"]
     request = [*tables, "--to", "snowflake", "--answers", str(ANSWERS)]
-    load.migrate("plan", *request, "--dismiss", "users.visits")
+    # The counts of visits can look like small ids.
+    ANSWERS.write_text("".join(f'[migration.{table}.columns]\n"users.visits" = "dismiss"\n' for table in tables))
+    load.migrate("plan", *request)
     # An ORM names its columns, and looks ids up only in their own tables.
     used = "true" if IS_RAILS else "true\nall-tables = true"
     answer(ANSWERS, {"used": used, "column-order": ACCEPT, "shared-ids": ACCEPT, **PINNED_KEYS})

@@ -79,7 +79,7 @@ fn verdict(schema: &str, comparison: &Comparison) -> Check {
     let found = match (faults.is_empty(), gaps.is_empty()) {
         (false, _) => faults.join("; "),
         (true, false) => {
-            format!("an earlier release created the views, so {}: {refresh}", gaps.join(", "))
+            format!("the views are outdated, so {}: {refresh}", gaps.join(", "))
         }
         (true, true) => format!("the views in {schema} match their tables"),
     };

@@ -219,7 +219,7 @@ async fn load_forgotten(session: &mut Session, name: &str) -> Result<(Plan, Stri
             // MariaDB reports a view whose table was dropped as invalid, not as missing.
             if let Ok(Some(view)) = session.if_exists(view).await {
                 return Err(Error::Kept(format!(
-                    "an earlier release of idgen has forgotten '{name}' without keeping its plan; \
+                    "'{name}' was forgotten, and its plan was not kept; \
                      replace the ids yourself, with the old_id and new_id of the lookup {view}"
                 )));
             }

@@ -14,6 +14,7 @@ mod graph;
 mod hint;
 mod links;
 mod losses;
+mod misfit;
 mod naming;
 mod order;
 pub(crate) mod overlap;

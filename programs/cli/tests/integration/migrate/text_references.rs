@@ -267,7 +267,7 @@ fn a_text_reference_can_be_declared_after_forget(new_database: fn() -> Database)
     // Earlier releases stored no plan.
     let own = own_prefix(database);
     database.run(&format!("UPDATE {own}audit SET detail = '' WHERE event LIKE '%forgotten'"));
-    database.assert_output(&repair, 2, &["an earlier release", "lookup_users"]);
+    database.assert_output(&repair, 2, &["its plan was not kept", "lookup_users"]);
     database.run(&format!("DROP VIEW {own}lookup_users"));
     database.assert_output(&repair, 2, &["there is no migration"]);
 }

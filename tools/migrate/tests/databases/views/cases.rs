@@ -232,7 +232,7 @@ async fn released_views() -> Trial {
 async fn postgres_released_views_work_to_the_end_and_can_be_refreshed_after_forget() {
     let mut trial = released_views().await;
     let check = views_check(&trial).await;
-    assert!(check.open && check.found.contains("an earlier release"), "{check:?}");
+    assert!(check.open && check.found.contains("the views are outdated"), "{check:?}");
     let mut app = next_version(&trial).await;
     let mut migration = open(&trial, accepting(&[])).await;
     use_views(&mut app).await;

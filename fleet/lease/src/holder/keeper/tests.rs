@@ -11,7 +11,7 @@ use idgen_testkit::Deadline;
 use idgen_testkit::in_child;
 
 use super::*;
-use crate::{FileStore, SystemDisk};
+use crate::{FileStore, Idle, SystemDisk};
 
 fn begun(lease: Lease) -> Arc<LeaseState<Shared<Snowflake>>> {
     let make = |_: &_, settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
@@ -33,7 +33,8 @@ fn the_keeper_that_runs_is_the_one_that_is_woken() {
     let folder = tempfile::tempdir().unwrap();
     let threads = Arc::new(Mutex::new(Vec::new()));
     let observed = Arc::clone(&threads);
-    let state = begun(lease(&folder).watch(move |event: &Event| {
+    // On a busy machine, printing the panic can take so long that an idle lease would rest.
+    let state = begun(lease(&folder).when_idle(Idle::Renew).watch(move |event: &Event| {
         if matches!(event, Event::Granted { .. }) {
             observed.lock().unwrap().push(thread::current().id());
             let count = observed.lock().unwrap().len();

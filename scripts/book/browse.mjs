@@ -75,7 +75,9 @@ async function followSidebar(page) {
   for (const [clicks, text] of TASKS) {
     await page.goto(`${book}/index.html`);
     for (const name of clicks) {
-      await page.locator("#mdbook-sidebar").getByRole("link", { name, exact: true }).click();
+      // The sidebar also lists the headings of the current page, which can have the same names.
+      const pages = page.locator("#mdbook-sidebar a[href$='.html']");
+      await page.getByRole("link", { name, exact: true }).and(pages).click();
       await page.waitForLoadState();
     }
     await page.locator("main").getByText(text).first().waitFor();

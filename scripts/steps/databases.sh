@@ -28,8 +28,8 @@ step_databases() {
 
 # The tests of migrations that guard a promise under load, crashes and races. The step `schemas` runs the others.
 migration_promises=(
-    a_sample_of_changes acting:: between:: clocks:: counter:: course:: crashes:: drift:: instances:: lanes:: mint:: pooled:: races::
-    released:: rollback:: rollout:: segments:: server_defaults:: silence:: snapshots:: views::generated::
+    a_sample_of_changes acting:: between:: clocks:: counter:: course:: crashes:: damaged:: drift:: instances:: lanes:: mint::
+    pooled:: races:: released:: rollback:: rollout:: segments:: server_defaults:: silence:: snapshots:: views::generated::
 )
 
 # The sample of the first tier leaves out these long tests. Each of them still runs on another engine.

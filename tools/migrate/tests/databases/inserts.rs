@@ -223,7 +223,7 @@ async fn mariadb_the_apps_triggers_see_no_blanks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_next_phase_lets_a_narrow_sequence_wrap() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p DEFAULT VALUES";
     let mut trial = Trial::new(Engine::Postgres, schema).await;

@@ -396,6 +396,10 @@ fn an_argument_in_the_wrong_place_is_explained() {
         ("migrate users", 2, " plan, prepare, finish, "),
         #[cfg(feature = "migrate")]
         ("migrate plan sqlite:shop.db orders", 2, "put --database before"),
+        #[cfg(feature = "migrate")]
+        ("migrate finish postgres://db/shop orders", 2, "put --database before"),
+        #[cfg(feature = "migrate")]
+        ("migrate status sqlite:shop.db orders", 2, "put --database before"),
         #[cfg(feature = "stores")]
         ("sequence orders", 2, " create, "),
         #[cfg(feature = "stores")]

@@ -10,8 +10,9 @@ use crate::{Error, Phase};
 /// Returns SQL for the Unix milliseconds of `expression`, a value of the time column `column`.
 pub(crate) fn unix_millis(plan: &Plan, expression: &str, column: &Column) -> String {
     let sql = dialect(plan.engine);
-    let Some(zone) = plan.declarations.zone.as_deref().filter(|_| lacks_zone(plan, column)) else {
-        return sql.millis(expression, column);
+    let zone = match &plan.declarations.zone {
+        Some(zone) if lacks_zone(plan, column) => zone,
+        _ => return sql.millis(expression, column),
     };
 
     // We apply an offset ourselves, because PostgreSQL would reverse the sign of `+09:00`.

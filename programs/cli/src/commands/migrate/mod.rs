@@ -231,6 +231,14 @@ fn duty(text: &str) -> Result<f64, String> {
     }
 }
 
+/// Parses one of several tables or migrations. The list would take in an address that lacks its flag.
+fn not_an_address(name: &str) -> Result<String, &'static str> {
+    match name.contains("://") || name.starts_with("sqlite:") {
+        true => Err("put --database before the database's address"),
+        false => Ok(name.to_owned()),
+    }
+}
+
 fn phase(name: &str) -> Result<Phase, String> {
     name.parse().map_err(|error: idgen_migrate::UnknownPhase| error.to_string())
 }

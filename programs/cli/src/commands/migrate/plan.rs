@@ -22,7 +22,7 @@ use crate::output::file::{self, FileKind};
 #[derive(Args, Debug)]
 pub(super) struct PlanArguments {
     /// The tables whose keys change in one deployment, such as customers or app.customers
-    #[arg(required = true, value_name = "TABLE")]
+    #[arg(required = true, value_name = "TABLE", value_parser = super::not_an_address)]
     tables: Vec<String>,
     /// Draft this file of answers for `prepare` and `finish`, or add new questions to it. It also
     /// records the declarations of the other flags

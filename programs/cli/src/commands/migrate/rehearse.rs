@@ -21,7 +21,7 @@ use crate::output::terminal::confirm_by_name;
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     /// The tables whose keys change in one deployment, such as customers or app.customers
-    #[arg(required = true, value_name = "TABLE")]
+    #[arg(required = true, value_name = "TABLE", value_parser = super::not_an_address)]
     tables: Vec<String>,
     #[command(flatten)]
     flags: Flags,

@@ -24,7 +24,7 @@ use crate::exit::{self, Failure};
 #[derive(Args, Debug)]
 pub(super) struct PrepareArguments {
     /// The tables whose keys change in this deployment, such as customers or app.customers
-    #[arg(required = true, value_name = "TABLE")]
+    #[arg(required = true, value_name = "TABLE", value_parser = super::not_an_address)]
     tables: Vec<String>,
     #[command(flatten)]
     flags: Flags,
@@ -41,7 +41,7 @@ pub(super) struct PrepareArguments {
 #[derive(Args, Debug)]
 pub(super) struct FinishArguments {
     /// The migrations that were prepared for this deployment, or their tables
-    #[arg(required = true, value_name = "NAME")]
+    #[arg(required = true, value_name = "NAME", value_parser = super::not_an_address)]
     names: Vec<String>,
     #[command(flatten)]
     common: Common,
@@ -164,7 +164,15 @@ pub(super) async fn finish(address: &str, arguments: &FinishArguments) -> Result
         report(&milestone, &progress)?;
     }
 
-    for schema in finish.view_schemas().iter().filter(|_| is_complete) {
+    if is_complete {
+        note_views(&finish);
+    }
+    Ok(())
+}
+
+/// Says that the views of the deployment stay, and how to drop them.
+fn note_views(finish: &Finish) {
+    for schema in finish.view_schemas() {
         let flag = match schema.as_str() {
             "next" => String::new(),
             other => format!(" --schema {}", quoted(other)),
@@ -174,7 +182,6 @@ pub(super) async fn finish(address: &str, arguments: &FinishArguments) -> Result
              `idgen migrate views --drop{flag}`"
         ));
     }
-    Ok(())
 }
 
 /// Asks once for all migrations, before anything changes.

@@ -16,7 +16,7 @@ const ROLE_COMMENT: &str = "\
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     /// Names of the migrations whose new ids the views show; a refresh needs none
-    #[arg(value_name = "NAME")]
+    #[arg(value_name = "NAME", value_parser = super::not_an_address)]
     names: Vec<String>,
     /// The schema that holds the views
     #[arg(long, value_name = "SCHEMA", default_value = "next")]

@@ -110,6 +110,7 @@ impl Scheme {
     }
 
     /// The greatest value of each part.
+    #[inline]
     pub(crate) fn greatest(&self) -> Parts {
         self.layout.unpack(u128::MAX)
     }

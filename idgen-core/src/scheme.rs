@@ -191,6 +191,7 @@ impl Scheme {
     /// Returns the id's timestamp (the start of its tick), or `None` if the scheme has no
     /// timestamp.
     #[must_use]
+    #[inline]
     pub fn time(&self, word: u128) -> Option<UnixTime> {
         self.timebase.map(|base| base.time_of(self.layout.unpack(word).tick))
     }
@@ -209,6 +210,7 @@ impl Scheme {
     /// Formats an id in the given encoding. For a 64-bit scheme, the upper half of `word` is
     /// ignored.
     #[must_use]
+    #[inline]
     #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
     pub fn format_as(&self, word: u128, form: Form) -> TextBuf {
         if self.layout.width() == 64 { form.encode(word as u64) } else { form.encode(word) }
@@ -238,8 +240,22 @@ impl Scheme {
         } else {
             form.decode::<u128>(text)?
         };
-        self.layout.check_constants(word)?;
+        self.layout.check(word)?;
         Ok(word)
+    }
+
+    /// Like [`parse_as`](Self::parse_as), for any bytes. It spends no time on finding the reason for
+    /// a failure.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline]
+    pub fn try_parse_as(&self, text: &[u8], form: Form) -> Option<u128> {
+        let word = if self.layout.width() == 64 {
+            form.try_decode::<u64>(text)?.into()
+        } else {
+            form.try_decode::<u128>(text)?
+        };
+        (self.layout.fits(word) && self.layout.computed_field().is_none()).then_some(word)
     }
 
     /// Returns `true` if `now` is after the layout's last tick, so that no more ids can be

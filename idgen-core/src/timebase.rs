@@ -151,6 +151,7 @@ impl Timebase {
 
     /// Returns the time at which a tick starts. This never overflows.
     #[must_use]
+    #[inline]
     pub const fn time_of(&self, tick: u64) -> UnixTime {
         // This cannot overflow an `i128`: the tick is below 2^64, its length below 2^47 ns, and the
         // epoch within 2^93 ns of 1970.

@@ -9,6 +9,7 @@ use super::{Field, Kind, Layout};
 impl Layout {
     /// Returns the field of [`Kind::Computed`], if the layout has one.
     #[must_use]
+    #[inline]
     pub const fn computed_field(&self) -> Option<&Field> {
         match self.fields().last() {
             Some(field) if matches!(field.kind, Kind::Computed) => Some(field),
@@ -34,6 +35,6 @@ impl Layout {
         if let Some(&field) = self.computed_field() {
             layout.fields[self.len as usize - 1] = as_unused(field);
         }
-        layout
+        layout.summarised()
     }
 }

@@ -23,6 +23,7 @@ mod payload;
 mod picture;
 mod refine;
 mod shifts;
+mod summary;
 mod undressing;
 mod unpacker;
 
@@ -42,6 +43,7 @@ pub(crate) use unpacker::Unpacker;
 use core::fmt;
 
 use field::{Role, UNSET};
+use summary::Summary;
 
 /// The maximum number of fields in a layout.
 pub const MAX_FIELDS: usize = 12;
@@ -76,6 +78,8 @@ pub struct Layout {
     fields: [Field; MAX_FIELDS],
     len: u8,
     width: u8,
+    /// It follows from the fields. After changing a field, call `summarised`.
+    summary: Summary,
 }
 
 /// The components of an id. A component is zero if the layout has no field for it.
@@ -150,8 +154,14 @@ impl Layout {
         }
 
         #[expect(clippy::cast_possible_truncation, reason = "at most MAX_FIELDS")]
-        let layout = Self { fields: placed, len: fields.len() as u8, width };
-        layout.with_roles()
+        let len = fields.len() as u8;
+        Self { fields: placed, len, width, summary: Summary::of(width, &[]) }.with_roles()
+    }
+
+    /// Brings the summary up to date with the fields.
+    const fn summarised(mut self) -> Self {
+        self.summary = Summary::of(self.width, self.fields());
+        self
     }
 
     /// Sets `Field::low` for each field.
@@ -200,7 +210,7 @@ impl Layout {
             }
             role_index += 1;
         }
-        Ok(self)
+        Ok(self.summarised())
     }
 
     /// Returns the width of an id in bits: 64 or 128.
@@ -211,6 +221,7 @@ impl Layout {
 
     /// Returns the fields, from the highest bit down.
     #[must_use]
+    #[inline]
     pub const fn fields(&self) -> &[Field] {
         let (fields, _) = self.fields.split_at(self.len as usize);
         fields
@@ -310,28 +321,21 @@ impl Layout {
     /// Returns an error if a value does not fit in its field. Values are never truncated.
     #[inline]
     pub const fn pack(&self, parts: Parts) -> Result<u128, RangeError> {
-        let mut word = 0;
-        let mut i = 0;
-        while i < self.len as usize {
-            let field = &self.fields[i];
-            let value = match field.kind {
-                Kind::Version(value) => value as u128,
-                kind => parts.value_of(kind.role()) >> field.low,
-            };
-            word |= (value & field.max() as u128) << field.offset;
-            i += 1;
+        if let Err(error) = self.check_parts(parts) {
+            return Err(error);
         }
 
-        match self.check_parts(parts) {
-            Ok(()) => Ok(word),
-            Err(error) => Err(error),
-        }
+        Ok(self.summary.constants
+            | self.placed(Role::Tick, parts)
+            | self.placed(Role::Node, parts)
+            | self.placed(Role::Sequence, parts)
+            | self.placed(Role::Payload, parts))
     }
 
     /// Reads tick, node id, sequence and payload from an id. This does not check constant fields;
     /// [`check`](Self::check) does.
     #[must_use]
-    #[inline]
+    #[inline(always)] // most callers need only one of the numbers
     #[expect(clippy::cast_possible_truncation, reason = "these three have at most 64 bits")]
     pub const fn unpack(&self, word: u128) -> Parts {
         Parts {
@@ -380,15 +384,24 @@ impl Layout {
     /// wrong value.
     #[inline]
     pub const fn check(&self, word: u128) -> Result<(), WordError> {
+        if self.fits(word) { Ok(()) } else { self.find_fault(word) }
+    }
+
+    /// Returns whether [`check`](Self::check) would succeed.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline]
+    pub const fn fits(&self, word: u128) -> bool {
+        word & self.summary.constant_mask == self.summary.constants
+    }
+
+    /// Checks an integer field by field, so that the error can name the wrong one.
+    #[cold]
+    const fn find_fault(&self, word: u128) -> Result<(), WordError> {
         if word & !mask(self.width as u32) != 0 {
             return Err(WordError::Width { width: self.width });
         }
-        self.check_constants(word)
-    }
 
-    /// Like `check`, for an integer that is known to have the layout's width.
-    #[inline]
-    pub(crate) const fn check_constants(&self, word: u128) -> Result<(), WordError> {
         let mut i = 0;
         while i < self.len as usize {
             let field = &self.fields[i];
@@ -411,6 +424,7 @@ impl Layout {
     }
 
     /// Checks that each number fits its fields.
+    #[inline]
     const fn check_parts(&self, parts: Parts) -> Result<(), RangeError> {
         let roles = [Role::Tick, Role::Node, Role::Sequence, Role::Payload];
         let mut role_index = 0;
@@ -425,20 +439,39 @@ impl Layout {
         Ok(())
     }
 
+    #[inline]
     const fn role_bits(&self, role: Role) -> u32 {
-        let mut sum = 0;
+        self.summary.span(role).bits as u32
+    }
+
+    /// Returns the bits that one of the parts has in an id. That part must fit its fields.
+    #[inline(always)]
+    const fn placed(&self, role: Role, parts: Parts) -> u128 {
+        let value = parts.value_of(role);
+        if let Some(offset) = self.summary.span(role).offset {
+            return value << offset;
+        }
+
+        let mut word = 0;
         let mut i = 0;
         while i < self.len as usize {
-            if self.fields[i].kind.role().equals(role) {
-                sum += self.fields[i].bits as u32;
+            let field = &self.fields[i];
+            if field.kind.role().equals(role) {
+                word |= (value >> field.low & field.max() as u128) << field.offset;
             }
             i += 1;
         }
-        sum
+        word
     }
 
-    #[inline]
+    /// Reads one number from an id.
+    #[inline(always)]
     const fn role_of(&self, role: Role, word: u128) -> u128 {
+        let span = self.summary.span(role);
+        if let Some(offset) = span.offset {
+            return word >> offset & mask(span.bits as u32);
+        }
+
         let mut value = 0;
         let mut i = 0;
         while i < self.len as usize {
@@ -453,6 +486,7 @@ impl Layout {
 }
 
 impl Parts {
+    #[inline]
     const fn value_of(&self, role: Role) -> u128 {
         match role {
             Role::Constant => 0,
@@ -495,6 +529,7 @@ const fn check_each(fields: &[Field]) -> Result<(), LayoutError> {
 }
 
 /// A mask of the lowest `bits` bits, 0 to 128.
+#[inline]
 const fn mask(bits: u32) -> u128 {
     if bits >= 128 { u128::MAX } else { (1 << bits) - 1 }
 }

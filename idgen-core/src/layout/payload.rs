@@ -19,7 +19,7 @@ impl Layout {
         let mut layout = self.without_computed();
         let payload = layout.fields.iter_mut().filter(|field| field.kind.role() == Role::Payload);
         payload.for_each(|field| *field = as_unused(*field));
-        layout
+        layout.summarised()
     }
 
     /// The highest field that has one of these kinds.

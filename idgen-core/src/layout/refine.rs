@@ -1,7 +1,7 @@
 //! Layouts that are derived from another layout: they split its fields, or keep only some of them.
 
 use super::field::Role;
-use super::{Field, Kind, Layout, Parts, mask};
+use super::{Field, Kind, Layout, Parts};
 use crate::Name;
 
 impl Layout {
@@ -72,23 +72,7 @@ impl Layout {
     #[must_use]
     #[inline]
     pub const fn stamp(&self, bits: u128) -> u128 {
-        let mut word = bits & mask(self.width as u32);
-        let mut i = 0;
-        while i < self.len as usize {
-            let field = &self.fields[i];
-            let constant = match field.kind {
-                Kind::Unused => 0,
-                Kind::Version(value) => value,
-                _ => {
-                    i += 1;
-                    continue;
-                }
-            };
-            word &= !((field.max() as u128) << field.offset);
-            word |= (constant as u128) << field.offset;
-            i += 1;
-        }
-        word
+        bits & !self.summary.constant_mask | self.summary.constants
     }
 
     /// Returns the part of the layout that a generator's counter covers, for use with
@@ -146,7 +130,7 @@ impl Layout {
                 *field = as_unused(*field);
             }
         }
-        layout
+        layout.summarised()
     }
 
     /// The same layout with the sequence always 0. A generator with this layout counts only ticks.
@@ -160,7 +144,7 @@ impl Layout {
             }
             i += 1;
         }
-        layout
+        layout.summarised()
     }
 
     /// Returns the same layout with every field except the sequence marked as unused.
@@ -177,7 +161,7 @@ impl Layout {
             }
             i += 1;
         }
-        layout
+        layout.summarised()
     }
 }
 

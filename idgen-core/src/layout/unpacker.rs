@@ -1,12 +1,12 @@
 //! Quickly splits ids into tick, node id, sequence and payload, so that decoding keeps up with
 //! reading the input.
 //!
-//! [`Layout::unpack`] loops over all fields for each id. This module loops over them once in
+//! [`Layout::unpack`] loops over all fields if a number is split. This module loops over them once in
 //! advance, at compile time if the scheme is known. Unpacking an id then costs one shift and mask
 //! for each contiguous group of bits, and one comparison to check all constant bits.
 
 use super::field::Role;
-use super::{Field, Kind, Layout, MAX_FIELDS, Parts, mask};
+use super::{Field, Layout, MAX_FIELDS, Parts, mask};
 
 /// Takes the ids of a layout apart.
 #[derive(Clone, Copy, Debug)]
@@ -40,23 +40,9 @@ pub(super) struct Piece {
 impl Unpacker {
     /// The unpacker of this layout.
     pub(crate) const fn for_layout(layout: &Layout) -> Self {
-        let mut constant = !mask(layout.width as u32);
-        let mut expected = 0;
-        let mut i = 0;
-        while i < layout.len as usize {
-            let field = &layout.fields[i];
-            if field.kind().role().equals(Role::Constant) {
-                constant |= (field.max() as u128) << field.offset();
-                if let Kind::Version(value) = field.kind() {
-                    expected |= (value as u128) << field.offset();
-                }
-            }
-            i += 1;
-        }
-
         Self {
-            constant: constant & !layout.computed_mask(),
-            expected,
+            constant: layout.summary.constant_mask,
+            expected: layout.summary.constants,
             tick: Pieces::for_layout(layout, Role::Tick),
             node: Pieces::for_layout(layout, Role::Node),
             sequence: Pieces::for_layout(layout, Role::Sequence),

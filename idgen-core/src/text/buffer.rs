@@ -90,6 +90,17 @@ impl TextBuf {
         text.get(..usize::from(*len)).unwrap_or_default()
     }
 
+    /// Returns the string followed by at least one zero, as C expects it. Copying this array is
+    /// faster than copying a slice of unknown length.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub const fn to_padded(self) -> [u8; Self::CAPACITY + 1] {
+        let mut bytes = self.0;
+        bytes[Self::CAPACITY] = 0;
+        bytes
+    }
+
     /// Returns the contents as a string slice.
     ///
     /// # Example

@@ -23,18 +23,25 @@ impl Form {
     /// ```
     #[inline(always)]
     pub fn decode<W: Word>(self, text: &str) -> Result<W, ParseError> {
-        let bytes = text.as_bytes();
-        let word = match self {
-            Self::Decimal => decimal::decode(bytes),
-            Self::Hex => hex::decode(bytes),
-            Self::Base32 => base32::decode(bytes),
-            Self::Base58 => base58::RADIX.decode(bytes),
-            Self::Base62 => base62::RADIX.decode(bytes),
-            Self::Uuid => uuid::decode(bytes),
-        };
-        match word {
+        match self.try_decode(text.as_bytes()) {
             Some(word) => Ok(word),
             None => Err(diagnosis::diagnose::<W>(self, text)),
+        }
+    }
+
+    /// Like [`decode`](Self::decode), for any bytes. It spends no time on finding the reason for a
+    /// failure.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline(always)]
+    pub fn try_decode<W: Word>(self, text: &[u8]) -> Option<W> {
+        match self {
+            Self::Decimal => decimal::decode(text),
+            Self::Hex => hex::decode(text),
+            Self::Base32 => base32::decode(text),
+            Self::Base58 => base58::RADIX.decode(text),
+            Self::Base62 => base62::RADIX.decode(text),
+            Self::Uuid => uuid::decode(text),
         }
     }
 }

@@ -325,6 +325,12 @@ impl Meter {
         self.0.slots.clone()
     }
 
+    /// See [`Slots::untimed`].
+    #[inline(always)]
+    pub(crate) fn untimed<I>(&self, attempt: impl FnOnce() -> Option<I>) -> Option<I> {
+        self.0.slots.untimed(attempt)
+    }
+
     /// The label without its suffix.
     pub(crate) fn name(&self) -> &str {
         &self.0.label.name

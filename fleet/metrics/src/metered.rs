@@ -8,9 +8,9 @@ use crate::meter::{Call, Meter};
 
 /// Wraps a generator, and reports its ids, stalls and errors to a [`Meter`].
 ///
-/// Any method of an unknown generator may wait, so this wrapper times every call. That adds two
-/// readings of the time and a short lock. For `Ids` and `AnyIds`, call their `measured` method
-/// instead, which is much cheaper and also exports the lease.
+/// Counts are exact. Every batch, and every call that waits or fails, is timed. Of a busy thread's
+/// other calls, a random sample is timed. For `Ids` and `AnyIds`, call their `measured` method
+/// instead, which also exports the lease.
 #[derive(Clone, Debug)]
 pub struct Metered<G> {
     generator: G,
@@ -31,6 +31,50 @@ impl<G> Metered<G> {
     /// Returns the meter that receives the measurements.
     pub const fn meter(&self) -> &Meter {
         &self.meter
+    }
+
+    /// Counts an id without timing the call, if this thread's sample allows that. After `None`, make
+    /// a timed call.
+    #[inline(always)]
+    fn untimed<I>(
+        &self,
+        reports_to: impl FnOnce(&G, usize) -> bool,
+        attempt: impl FnOnce(&G) -> Result<I, Stall>,
+    ) -> Option<I> {
+        if reports_to(&self.generator, self.meter.address()) {
+            return None;
+        }
+        self.meter.untimed(|| attempt(&self.generator).ok())
+    }
+
+    /// Generates an id, and times the call. `wait` runs only if `attempt` has no id.
+    #[cold]
+    fn timed<I: Copy + Into<u128>>(
+        &self,
+        reports_to: impl FnOnce(&G, usize) -> bool,
+        attempt: impl FnOnce(&G) -> Result<I, Stall>,
+        wait: impl FnOnce(&G) -> Result<I, GenerateError>,
+    ) -> Result<I, GenerateError> {
+        let mut call = self.begin(reports_to);
+        let made = match call.attempt(|| attempt(&self.generator)) {
+            Some(id) => Ok(id),
+            None => wait(&self.generator),
+        };
+        call.end(&made);
+        made
+    }
+
+    /// Makes one attempt, and times it.
+    #[cold]
+    fn timed_attempt<I: Copy + Into<u128>>(
+        &self,
+        reports_to: impl FnOnce(&G, usize) -> bool,
+        attempt: impl FnOnce(&G) -> Result<I, Stall>,
+    ) -> Result<I, Stall> {
+        let call = self.begin(reports_to);
+        let made = attempt(&self.generator);
+        call.end_attempt(&made);
+        made
     }
 
     /// Starts timing a call, unless the generator itself reports it to the same meter.
@@ -68,25 +112,28 @@ impl<G> Metered<G> {
 impl<G: Generator> Generator for Metered<G> {
     type Scheme = G::Scheme;
 
+    #[inline]
     fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
-        let call = self.begin(G::reports_to);
-        let made = self.generator.try_generate();
-        call.end_attempt(&made);
-        made
+        match self.untimed(G::reports_to, G::try_generate) {
+            Some(id) => Ok(id),
+            None => self.timed_attempt(G::reports_to, G::try_generate),
+        }
     }
 
+    #[inline]
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
-        let mut call = self.begin(G::reports_to);
-        let made = match call.attempt(|| self.generator.try_generate()) {
+        match self.untimed(G::reports_to, G::try_generate) {
             Some(id) => Ok(id),
-            None => self.generator.generate(),
-        };
-        call.end(&made);
-        made
+            None => self.timed(G::reports_to, G::try_generate, G::generate),
+        }
     }
 
     fn generate_boxed(&self) -> BoxedGenerate<'_, G::Scheme> {
         Box::pin(async {
+            if let Some(id) = self.untimed(G::reports_to, G::try_generate) {
+                return Ok(id);
+            }
+
             let mut call = self.begin(G::reports_to);
             let made = match call.attempt(|| self.generator.try_generate()) {
                 Some(id) => Ok(id),
@@ -133,10 +180,18 @@ impl<G: ErasedGenerator> ErasedGenerator for Metered<G> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        let call = self.begin(G::reports_words_to);
-        let made = self.generator.try_generate_word();
-        call.end_attempt(&made);
-        made
+        match self.untimed(G::reports_words_to, G::try_generate_word) {
+            Some(word) => Ok(word),
+            None => self.timed_attempt(G::reports_words_to, G::try_generate_word),
+        }
+    }
+
+    #[inline]
+    fn generate_word(&self) -> Result<u128, GenerateError> {
+        match self.untimed(G::reports_words_to, G::try_generate_word) {
+            Some(word) => Ok(word),
+            None => self.timed(G::reports_words_to, G::try_generate_word, G::generate_word),
+        }
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {

@@ -210,6 +210,23 @@ fn sampling_shows_every_wait_and_keeps_the_shares_of_the_other_calls() {
 }
 
 #[test]
+fn a_busy_wrapped_generator_is_sampled_but_shows_every_id_and_wait() {
+    let process = Process::new();
+    // The outer wrapper must not count the same ids again.
+    let ids = Metered::new(process.generator(1), process.meter.clone());
+    let generated: Vec<u128> = (0..10 * 4_096).map(|_| ids.generate().unwrap().into()).collect();
+
+    let snapshot = process.meter.snapshot();
+    let total = snapshot.history.total();
+    assert_eq!((total.count, total.overflows), (10 * 4_096, 9));
+    assert!((total.latency.sum_seconds() - 0.009).abs() < 1e-9, "each wait takes one tick");
+
+    // Only timed calls are remembered.
+    let oldest = snapshot.recent.last().unwrap();
+    assert!(generated[..generated.len() - 1_000].contains(oldest));
+}
+
+#[test]
 fn a_quiet_thread_times_every_call() {
     let process = Process::new();
     assert!((0..2_000).all(|id| call(&process, id, SECOND / 200, false)));

@@ -5,7 +5,6 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"math"
-	"math/bits"
 	"strconv"
 	"time"
 )
@@ -27,10 +26,12 @@ func ParseID(text string) (id ID, err error) {
 func MustParseID(text string) ID { return mustParse(ParseID(text)) }
 
 // Time returns the id's timestamp in UTC, with millisecond precision.
-func (id ID) Time() time.Time { return snowflake.Time(AnyID(id)) }
+func (id ID) Time() time.Time {
+	return time.UnixMilli(snowflakeEpochMillis + int64(id&snowflakeTickMask>>snowflakeTickShift)).UTC()
+}
 
 // Node returns the node id that generated the id.
-func (id ID) Node() uint64 { return snowflake.Node(AnyID(id)) }
+func (id ID) Node() uint64 { return uint64(id & snowflakeNodeMask >> snowflakeNodeShift) }
 
 // Int64 returns the id as a plain integer.
 func (id ID) Int64() int64 { return int64(id) }
@@ -150,7 +151,10 @@ func (id *AnyID) Scan(source any) error {
 func parseDecimal(text []byte, most uint64) (uint64, error) {
 	number, ok := readDecimal(text)
 	if !ok || number > most {
-		return 0, invalidText(text, "a decimal number below 2^"+strconv.Itoa(bits.Len64(most)))
+		if most == math.MaxInt64 {
+			return 0, invalidText(text, "a decimal number below 2^63")
+		}
+		return 0, invalidText(text, "a decimal number below 2^64")
 	}
 	return number, nil
 }

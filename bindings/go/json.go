@@ -27,10 +27,22 @@ func (n TextOrNumber[T]) MarshalJSON() ([]byte, error) { return json.Marshal(n.I
 
 // UnmarshalJSON reads a string or a whole number. Null leaves the id unchanged.
 func (n *TextOrNumber[T]) UnmarshalJSON(data []byte) error {
-	if _, isNumber := readDecimal(data); isNumber {
-		data = []byte(`"` + string(data) + `"`)
+	digits := data
+	if isQuoted(data) {
+		digits = data[1 : len(data)-1]
 	}
-	return json.Unmarshal(data, &n.ID)
+	if _, isNumber := readDecimal(digits); !isNumber {
+		return json.Unmarshal(data, &n.ID)
+	}
+
+	// This package's types need no second pass through the JSON decoder.
+	switch id := any(&n.ID).(type) {
+	case *ID:
+		return id.UnmarshalText(digits)
+	case *AnyID:
+		return id.UnmarshalText(digits)
+	}
+	return json.Unmarshal([]byte(`"`+string(digits)+`"`), &n.ID)
 }
 
 // The next three methods exist because json/v2 has no encoding for a Duration or an error.
@@ -62,7 +74,7 @@ func readJSONID(data []byte, read func(digits []byte) error) error {
 	if string(data) == "null" {
 		return nil
 	}
-	if len(data) >= 2 && data[0] == '"' && data[len(data)-1] == '"' {
+	if isQuoted(data) {
 		return read(data[1 : len(data)-1])
 	}
 
@@ -71,3 +83,5 @@ func readJSONID(data []byte, read func(digits []byte) error) error {
 	}
 	return read(data)
 }
+
+func isQuoted(data []byte) bool { return len(data) >= 2 && data[0] == '"' && data[len(data)-1] == '"' }

@@ -29,11 +29,20 @@ var (
 	SonyflakeV2 = sonyflakeFrom(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
 )
 
+// The layout of the type ID, as constants that its methods can inline.
+const (
+	snowflakeEpochMillis = 1_577_836_800_000 // the start of 2020
+	snowflakeTickShift   = 22
+	snowflakeTickMask    = (1<<41 - 1) << snowflakeTickShift
+	snowflakeNodeShift   = 12
+	snowflakeNodeMask    = (1<<10 - 1) << snowflakeNodeShift
+)
+
 // The type ID relies on this copy, which a program cannot change.
-var snowflake = snowflakeFrom(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))
+var snowflake = snowflakeFrom(time.UnixMilli(snowflakeEpochMillis).UTC())
 
 func snowflakeFrom(epoch time.Time) Layout {
-	return Layout{Epoch: epoch, Tick: time.Millisecond, TickMask: (1<<41 - 1) << 22, NodeMask: 0x3ff000, SequenceMask: 0xfff}
+	return Layout{Epoch: epoch, Tick: time.Millisecond, TickMask: snowflakeTickMask, NodeMask: snowflakeNodeMask, SequenceMask: 0xfff}
 }
 
 func sonyflakeFrom(epoch time.Time) Layout {
@@ -44,7 +53,11 @@ func sonyflakeFrom(epoch time.Time) Layout {
 func (l Layout) Time(id AnyID) time.Time {
 	// A Duration ends after 292 years, and some layouts last longer.
 	high, low := bits.Mul64(extract(uint64(id), l.TickMask), uint64(l.Tick))
-	seconds, nanos := bits.Div64(high%1e9, low, 1e9)
+	// Dividing by a constant is several times as fast as Div64.
+	seconds, nanos := low/1e9, low%1e9
+	if high != 0 {
+		seconds, nanos = bits.Div64(high%1e9, low, 1e9)
+	}
 	return time.Unix(l.Epoch.Unix()+int64(seconds), int64(l.Epoch.Nanosecond())+int64(nanos)).UTC()
 }
 

@@ -195,10 +195,29 @@ func fromWords(high, low uint64) (bytes [16]byte) {
 	return bytes
 }
 
-// invalidText quotes a copy of the text's start, so that the text itself does not escape to the heap.
-func invalidText(text []byte, expected string) error {
-	return fmt.Errorf("%w: %.40q is not %s", ErrInvalid, string(text[:min(len(text), 160)]), expected)
+// textError reports a string that is not an id. It builds its message only on demand, because a caller
+// that validates input rarely reads it.
+type textError struct {
+	expected string
+	// start is a copy of the string's first bytes, so that the string itself does not escape to the heap.
+	start  [quotedBytes]byte
+	length uint8
 }
+
+// quotedBytes is enough for a UUID in each of its spellings.
+const quotedBytes = 47
+
+func invalidText(text []byte, expected string) error {
+	err := &textError{expected: expected}
+	err.length = uint8(copy(err.start[:], text))
+	return err
+}
+
+func (e *textError) Error() string {
+	return fmt.Sprintf("%v: %.40q is not %s", ErrInvalid, e.start[:e.length], e.expected)
+}
+
+func (e *textError) Unwrap() error { return ErrInvalid }
 
 // invalidColumn is the error of Scan for a value of the wrong type.
 func invalidColumn(source any, target string) error {

@@ -335,6 +335,9 @@ pub use place::{check_absolute, check_state_folder};
 #[cfg(feature = "config")]
 #[doc(inline)]
 pub use config::validate_config;
+#[cfg(feature = "lease")]
+#[doc(hidden)]
+pub use ids::interned;
 #[cfg(all(feature = "dual", feature = "metrics"))]
 pub use ids::measure_dual;
 #[cfg(feature = "lease")]

@@ -88,7 +88,9 @@ step_python() {
 }
 
 python_benchmark() {
-    run python bindings/python/bench.py
+    run python bindings/python/bench/generate.py
+    run python bindings/python/bench/calls.py
+    first_uuid --parameter-list module idgen,uuid,uuid_utils,fastuuidv7 'python -c "import {module}; {module}.uuid7()"'
 }
 
 # The same wheel and the same tests on free-threaded Python, without the frameworks.
@@ -168,7 +170,7 @@ step_c() {
     compile_c bindings/c/tests/metrics.c "${shared[@]}"
     run "$scratch/metrics" "$IDGEN_STATE"
     c_borrows "${shared[@]}"
-    compile_c bindings/c/bench.c "${shared[@]}" -luuid
+    compile_c bindings/c/bench/generate.c "${shared[@]}" -luuid
     c_from_go
     ((thorough)) || return 0
     need_debian valgrind valgrind
@@ -192,18 +194,37 @@ c_from_go() (
 )
 
 c_benchmark() {
+    local programs
     need_debian uuid-dev /usr/include/uuid/uuid.h
-    compile_c bindings/c/bench.c $(pkg-config --libs idgen uuid)
-    run "$scratch/bench" bindings/roomy.toml 21
+    compile_c bindings/c/bench/generate.c $(pkg-config --libs idgen uuid)
+    run "$scratch/generate" bindings/roomy.toml 21
+
+    # Debian's Boost is older than UUIDv7.
+    from_conda libboost-headers=1.91
+    run c++ -std=c++23 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -isystem "$programs/../include" \
+        -o "$scratch/calls" bindings/c/bench/calls.cpp $(pkg-config --cflags --libs idgen uuid)
+    allow_new_sequences
+    run "$scratch/calls" bindings/roomy.toml
 }
 
 # ---- all languages -------------------------------------------------------------------
+
+# first_uuid HYPERFINE_ARGUMENT...: prints the CPU time of processes that generate one UUID and exit.
+first_uuid() {
+    need_debian hyperfine hyperfine
+    run hyperfine --shell none --warmup 3 --runs 30 --style basic "$@" | grep -E '^Benchmark|User:'
+}
+
+# Lets a benchmark create its sequence in the step's state folder.
+allow_new_sequences() {
+    need_idgen
+    run "$IDGEN_TEST_PROGRAM" sequence confirm --none-missing
+}
 
 step_figures() {
     IDGEN_PROFILE=dist
     (install_wheel && python_benchmark)
     (enter_c && c_benchmark)
-    rm "$scratch/bench" # Node's benchmark has the same name
     node_benchmark
     java_benchmark
     enter_go

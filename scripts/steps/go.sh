@@ -75,5 +75,6 @@ in_shop() {
 
 go_benchmark() {
     start_lender measured --generator bindings/roomy.toml
+    run "$IDGEN_TEST_PROGRAM" sequence create calls --store "sqlite:$scratch/measured.db"
     run go -C bindings/go/bench run .
 }

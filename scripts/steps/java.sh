@@ -127,9 +127,11 @@ java_benchmark() {
         -Dmdep.outputFile="$scratch/peers"
     libraries=$jar:$(<"$scratch/peers")
     run javac -processorpath "$libraries" -cp "$libraries" -d "$scratch/bench" bindings/java/bench/*.java
-    need_idgen
-    run "$IDGEN_TEST_PROGRAM" sequence confirm --none-missing
-    run java --enable-native-access=ALL-UNNAMED -cp "$libraries:$scratch/bench" bench.Rounds
+    allow_new_sequences
+    local java=(java --enable-native-access=ALL-UNNAMED -cp "$scratch/bench:$libraries")
+    run "${java[@]}" bench.Rounds
+    run "${java[@]}" bench.Calls
+    first_uuid --parameter-list library idgen,jdk,java-uuid-generator "${java[*]} bench.FirstUuid {library}"
 }
 
 # Tests and measures the function for Spark. It needs SPARK_HOME, and a server in IDGEN_STORE.

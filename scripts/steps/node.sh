@@ -105,5 +105,10 @@ node_from_git() {
 
 node_benchmark() {
     node_project bench
-    run node "$scratch/bench/compare.js" "$PWD/bindings/roomy.toml"
+    run node "$scratch/bench/generate.js" "$PWD/bindings/roomy.toml"
+    run node "$scratch/bench/calls.js" "$PWD/bindings/roomy.toml"
+    (
+        cd "$scratch/bench"
+        first_uuid 'node -e "require(\"idgen\").uuid7()"' 'node -e "require(\"node:crypto\").randomUUIDv7()"'
+    )
 }

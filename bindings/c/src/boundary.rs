@@ -2,6 +2,7 @@
 
 use std::ffi::{CStr, c_char, c_int};
 use std::marker::PhantomData;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::ptr::NonNull;
 
 use idgen_binding::{Error, Kind, Language, TextBuf, guard};
@@ -83,11 +84,8 @@ impl<const SIZE: usize> Chars<SIZE> {
     /// Copies as many whole characters as fit.
     pub(crate) fn new(text: &str) -> Self {
         let len = (0..=text.len().min(SIZE - 1)).rfind(|&len| text.is_char_boundary(len));
-        Self::of_bytes(&text.as_bytes()[..len.unwrap_or(0)])
-    }
+        let bytes = &text.as_bytes()[..len.unwrap_or(0)];
 
-    #[inline(always)]
-    fn of_bytes(bytes: &[u8]) -> Self {
         let mut chars = [0; SIZE];
         chars[..bytes.len()].copy_from_slice(bytes);
         Self(chars)
@@ -97,23 +95,30 @@ impl<const SIZE: usize> Chars<SIZE> {
 impl From<TextBuf> for IdText {
     #[inline(always)]
     fn from(text: TextBuf) -> Self {
-        Self::of_bytes(text.as_bytes())
+        Self(text.to_padded())
     }
 }
 
 /// A `const char *` from the caller. Rust code cannot construct one.
+#[derive(Clone, Copy)]
 #[repr(transparent)]
 pub(crate) struct Text(*const c_char);
 
 impl Text {
-    pub(crate) fn optional(&self, name: &str) -> Result<Option<&str>, Error> {
-        if self.0.is_null() {
-            return Ok(None);
-        }
+    pub(crate) const fn is_null(&self) -> bool {
+        self.0.is_null()
+    }
 
+    /// Returns the bytes before the NUL, unless the pointer is null.
+    #[inline(always)]
+    pub(crate) fn bytes(&self) -> Option<&[u8]> {
         // SAFETY: the header requires a NUL-terminated string that stays valid during the call.
-        let text = unsafe { CStr::from_ptr(self.0) }.to_str();
-        text.map(Some).map_err(|_| Error::invalid(format_args!("{name} is not valid UTF-8")))
+        (!self.is_null()).then(|| unsafe { CStr::from_ptr(self.0) }.to_bytes())
+    }
+
+    pub(crate) fn optional(&self, name: &str) -> Result<Option<&str>, Error> {
+        let text = self.bytes().map(str::from_utf8).transpose();
+        text.map_err(|_| Error::invalid(format_args!("{name} is not valid UTF-8")))
     }
 
     pub(crate) fn required(&self, name: &str) -> Result<&str, Error> {
@@ -173,6 +178,32 @@ pub(crate) fn answer<T>(
         required(out, "the pointer for the result")?.write(call()?);
         Ok(())
     })
+}
+
+/// Like [`answer`], for a call that can only fail on an invalid argument. `attempt` writes the result,
+/// and builds no error. `explain` repeats it only if the caller wants the message.
+#[inline(always)]
+pub(crate) fn answer_quickly<T>(
+    mut out: Out<'_, T>,
+    error: Out<'_, Failure>,
+    attempt: impl FnOnce(&mut Output<'_, T>) -> Option<()>,
+    explain: impl FnOnce() -> Result<T, Error>,
+) -> Status {
+    match catch_unwind(AssertUnwindSafe(|| attempt(out.as_mut()?))) {
+        Ok(Some(())) => 0,
+        Ok(None) if error.is_none() => number(Kind::Invalid).into(),
+        _ => answer_slowly(out, error, explain),
+    }
+}
+
+#[cold]
+#[inline(never)]
+fn answer_slowly<T>(
+    out: Out<'_, T>,
+    error: Out<'_, Failure>,
+    call: impl FnOnce() -> Result<T, Error>,
+) -> Status {
+    answer(out, error, call)
 }
 
 /// Like [`answer`], for a call that creates a handle. After a failure, the handle is null.

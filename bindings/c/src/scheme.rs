@@ -3,10 +3,11 @@
 use std::ffi::c_uint;
 use std::ptr;
 
-use idgen_binding::{Error, Form, Ids, Scheme};
+use idgen_binding::{Error, Form, Ids, Scheme, seconds_and_nanos};
 
 use crate::boundary::{
-    Array, Chars, Failure, Id, IdText, Out, Status, Text, answer, free, handle, required, status,
+    Array, Chars, Failure, Id, IdText, Out, Output, Status, Text, answer, answer_quickly, free,
+    handle, required, status,
 };
 
 const NANOS: i64 = 1_000_000_000;
@@ -24,14 +25,7 @@ struct Time {
 impl Time {
     #[inline]
     fn of(nanos: i128) -> Option<Self> {
-        // A 128-bit division takes longer than decoding an id, and is needed only after the year 2261.
-        let (seconds, rest) = match i64::try_from(nanos) {
-            Ok(nanos) => (nanos.div_euclid(NANOS), nanos.rem_euclid(NANOS).into()),
-            Err(_) => {
-                (nanos.div_euclid(NANOS.into()).try_into().ok()?, nanos.rem_euclid(NANOS.into()))
-            }
-        };
-        Some(Self { seconds, nanoseconds: rest.try_into().ok()? })
+        seconds_and_nanos(nanos).map(|(seconds, nanoseconds)| Self { seconds, nanoseconds })
     }
 
     fn nanos(&self) -> Result<i128, Error> {
@@ -109,8 +103,11 @@ extern "C" fn idgen_parse(
     id: Out<'_, Id>,
     error: Out<'_, Failure>,
 ) -> Status {
-    answer(id, error, || {
-        required(scheme, "scheme")?.parse(text.required("text")?, form_of(&form)?).map(Id::from)
+    let attempt = |out: &mut Output<'_, Id>| {
+        scheme?.try_parse(text.bytes()?, try_form_of(form)?).map(|id| out.write(id.into()))
+    };
+    answer_quickly(id, error, attempt, move || {
+        required(scheme, "scheme")?.parse(text.required("text")?, form_of(form)?).map(Id::from)
     })
 }
 
@@ -122,8 +119,11 @@ extern "C" fn idgen_format(
     text: Out<'_, IdText>,
     error: Out<'_, Failure>,
 ) -> Status {
-    answer(text, error, || {
-        Ok(required(scheme, "scheme")?.format(id.into(), form_of(&form)?)?.into())
+    let attempt = |out: &mut Output<'_, IdText>| {
+        scheme?.try_format(id.into(), try_form_of(form)?, |text| out.write(text.into()))
+    };
+    answer_quickly(text, error, attempt, move || {
+        Ok(required(scheme, "scheme")?.format(id.into(), form_of(form)?)?.into())
     })
 }
 
@@ -146,8 +146,14 @@ extern "C" fn idgen_to_bytes(
             )));
         }
 
-        // SAFETY: the header asks for room for `size` bytes.
-        unsafe { ptr::copy_nonoverlapping(made.as_ptr(), bytes.start(size, "bytes")?, size) };
+        let out = bytes.start(size, "bytes")?;
+        // SAFETY: the header asks for room for `size` bytes. With a constant size, no `memcpy` is called.
+        unsafe {
+            match size {
+                8 => ptr::copy_nonoverlapping(made.as_ptr(), out, 8),
+                _ => ptr::copy_nonoverlapping(made.as_ptr(), out, 16),
+            }
+        };
         Ok(())
     })
 }
@@ -174,7 +180,10 @@ extern "C" fn idgen_time_of(
     time: Out<'_, Time>,
     error: Out<'_, Failure>,
 ) -> Status {
-    answer(time, error, || {
+    let attempt = |out: &mut Output<'_, Time>| {
+        Time::of(scheme?.try_time(id.into())?).map(|time| out.write(time))
+    };
+    answer_quickly(time, error, attempt, move || {
         let nanos = required(scheme, "scheme")?.time(id.into())?;
         Time::of(nanos).ok_or_else(|| Error::invalid("the id's time is too large for idgen_time"))
     })
@@ -199,22 +208,24 @@ extern "C" fn idgen_inspect(
 ) -> Status {
     answer(inspection, error, || {
         let found = required(scheme, "scheme")?.inspect(id.into())?;
-        let time = found.time.and_then(Time::of);
-        let fields: [Field; _] = std::array::from_fn(|index| match found.fields.get(index) {
-            Some((name, value)) => Field { name: Name::new(name), value: *value },
-            None => Field { name: Name::new(""), value: 0 },
-        });
-        Ok(Inspection {
-            scheme: Name::new(&found.scheme),
+        let time = found.time().and_then(Time::of);
+        let mut parts = Inspection {
+            scheme: Name::new(found.scheme_name()),
             has_time: time.is_some(),
-            has_node: found.node.is_some(),
-            has_sequence: found.sequence.is_some(),
+            has_node: found.node().is_some(),
+            has_sequence: found.sequence().is_some(),
             time: time.unwrap_or(Time { seconds: 0, nanoseconds: 0 }),
-            node: found.node.unwrap_or(0),
-            sequence: found.sequence.unwrap_or(0),
-            field_count: found.fields.len().min(fields.len()),
-            fields,
-        })
+            node: found.node().unwrap_or(0),
+            sequence: found.sequence().unwrap_or(0),
+            field_count: found.values().count(),
+            fields: std::array::from_fn(|_| Field { name: Name::new(""), value: 0 }),
+        };
+
+        for (field, (name, value)) in parts.fields.iter_mut().zip(found.names().zip(found.values()))
+        {
+            *field = Field { name: Name::new(name.as_str()), value };
+        }
+        Ok(parts)
     })
 }
 
@@ -264,6 +275,16 @@ extern "C" fn idgen_uuid_of_name(
     })
 }
 
-fn form_of(name: &Text) -> Result<Option<Form>, Error> {
+fn form_of(name: Text) -> Result<Option<Form>, Error> {
     name.optional("form")?.map(idgen_binding::form).transpose()
+}
+
+#[inline(always)]
+fn try_form_of(name: Text) -> Option<Option<Form>> {
+    if name.is_null() { Some(None) } else { named_form(name).map(Some) }
+}
+
+#[inline(never)]
+fn named_form(name: Text) -> Option<Form> {
+    form_of(name).ok()?
 }

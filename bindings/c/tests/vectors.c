@@ -103,6 +103,7 @@ static void invalid(const char *name, const char *text) {
     idgen_scheme *scheme = find(name);
     idgen_id id;
     FAILS(IDGEN_INVALID, "", idgen_parse(scheme, text, NULL, &id, &error));
+    CHECK(idgen_parse(scheme, text, NULL, &id, NULL) == IDGEN_INVALID);
     idgen_scheme_free(scheme);
 }
 

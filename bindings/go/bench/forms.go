@@ -18,8 +18,8 @@ import (
 // The calls take turns with this many ids, so that the processor cannot learn one text.
 const samples = 256
 
-// forms has the calls that read and write one type of id. A type may lack the scans.
-type forms struct{ parse, text, scanText, scanBytes, marshal, unmarshal contender }
+// forms has the calls that read and write one type of id in SQL and JSON. A type may lack the scans.
+type forms struct{ scanText, scanBytes, marshal, unmarshal contender }
 
 func formComparisons() (comparisons []comparison) {
 	var numbers, uuids, ulids [samples]string
@@ -30,8 +30,6 @@ func formComparisons() (comparisons []comparison) {
 	}
 	add := func(name, peerName string, ours, peer forms) {
 		for _, c := range []comparison{
-			{name: "`Parse%s`", ours: ours.parse, peer: peer.parse},
-			{name: "`%s.String`", ours: ours.text, peer: peer.text},
 			{name: "`%s.Scan` of text", ours: ours.scanText, peer: peer.scanText},
 			{name: "`%s.Scan` of 16 bytes", ours: ours.scanBytes, peer: peer.scanBytes},
 			{name: "`%s` to JSON", ours: ours.marshal, peer: peer.marshal},
@@ -65,8 +63,6 @@ func formsOf[T interface {
 	}
 	target := new(T)
 	all := forms{
-		parse:     each(func(i int) bool { return must(parse(texts[i])) == ids[i] }),
-		text:      each(func(i int) bool { return ids[i].String() == texts[i] }),
 		marshal:   each(func(i int) bool { return string(must(json.Marshal(&ids[i]))) == string(documents[i]) }),
 		unmarshal: each(func(i int) bool { return json.Unmarshal(documents[i], target) == nil && *target == ids[i] }),
 	}

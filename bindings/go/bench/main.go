@@ -2,7 +2,7 @@
 
 // Bench compares the package with other libraries: scripts/test --thorough go.
 //
-// It needs a lender in IDGEN_STORE that also serves bindings/roomy.toml.
+// It needs a lender in IDGEN_STORE that also serves bindings/roomy.toml, and the sequence `calls`.
 package main
 
 import (
@@ -36,11 +36,13 @@ type comparison struct {
 func main() {
 	flag.Parse()
 	generators, closeAll := generatorComparisons()
-	defer closeAll()
 	chosen := regexp.MustCompile(*only)
 	compare(slices.DeleteFunc(append(generators, formComparisons()...), func(c comparison) bool {
 		return !chosen.MatchString(c.name)
 	}))
+	closeAll()
+
+	compareCalls(chosen)
 }
 
 func compare(comparisons []comparison) {

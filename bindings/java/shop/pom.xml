@@ -42,7 +42,7 @@
     </dependency>
     <!-- This module is not published in every version that Boot manages. -->
     <dependency>
-      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.9</version>
+      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.8</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -67,7 +67,10 @@ export function isDate(value: unknown): value is Date {
 }
 
 export function isUint8Array(value: unknown): value is Uint8Array {
-  return Object.prototype.toString.call(value) === "[object Uint8Array]";
+  return (
+    value instanceof Uint8Array ||
+    (ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === "[object Uint8Array]")
+  );
 }
 
 export function integer(name: string, value: Integer): bigint {
@@ -85,12 +88,16 @@ export function count(name: string, value: number): number {
   throw invalid(`${name} must be an integer from 0 to 2^32 - 1`);
 }
 
-/** Node's conversion to UTF-8 replaces each unpaired surrogate, which would make different strings equal. */
-export function text(name: string, value: string): string {
+export function string(name: string, value: string): string {
   if (typeof value !== "string") {
     throw invalid(`${name} must be a string, not ${value === null ? "null" : typeof value}`);
   }
-  if (UNPAIRED_SURROGATE.test(value)) {
+  return value;
+}
+
+/** Node's conversion to UTF-8 replaces each unpaired surrogate, which would make different strings equal. */
+export function text(name: string, value: string): string {
+  if (UNPAIRED_SURROGATE.test(string(name, value))) {
     throw invalid(`${name} contains an unpaired surrogate, so it cannot be encoded as UTF-8`);
   }
   return value;

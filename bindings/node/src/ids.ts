@@ -11,8 +11,8 @@ import {
   shown,
   text,
 } from "./arguments.js";
-import { type NativeIds, native, variables } from "./native.js";
-import { type Inspection, type Range, Scheme } from "./scheme.js";
+import { direct, type NativeIds, native, variables } from "./native.js";
+import { checkId, type Inspection, type Range, Scheme } from "./scheme.js";
 import type { Time } from "./time.js";
 
 export interface IdsOptions extends BigIntOption {
@@ -70,6 +70,8 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   readonly generate: () => T;
   /** Parses and formats this handle's ids, until the handle is closed. */
   readonly scheme: Scheme<T>;
+  /** The same function, which a test's mock does not replace. */
+  readonly #generate: () => T;
   readonly #native: NativeIds;
   readonly #isBigint: boolean;
   /** Whether `shared` has opened this handle for the whole process. */
@@ -78,11 +80,12 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
   private constructor(ids: NativeIds, isBigint: boolean) {
     // Plain JavaScript does not know that the constructor is private.
-    if (typeof ids?.generateFunction !== "function") {
+    if (typeof ids !== "object" || typeof isBigint !== "boolean") {
       throw invalid("Ids has no public constructor; use `await Ids.open(scheme)`");
     }
-    this.generate = ids.generateFunction() as () => T;
-    this.scheme = new Scheme(ids.scheme(), isBigint);
+    this.#generate = native().generateFunction(ids) as () => T;
+    this.generate = this.#generate;
+    this.scheme = new Scheme(native().schemeOf(ids), isBigint);
     this.#native = ids;
     this.#isBigint = isBigint;
   }
@@ -132,27 +135,35 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
   /** Returns `size` ids, up to 10,000,000. Like `generate`, it never waits for the store. */
   generateBatch(size: number): T[] {
-    return this.#native.generateBatch(count("the batch size", size)) as T[];
+    native().checkBatch(this.#native, count("the batch size", size));
+
+    // Native code takes longer to store an id in an array than JavaScript takes to ask for it.
+    const ids = new Array<T>(size);
+    for (let at = 0; at < size; at++) {
+      ids[at] = this.#generate();
+    }
+    return ids;
   }
 
   /** Returns the next id. If none is available, waits for up to `maxWait` without blocking. */
   async generateAsync(): Promise<T> {
-    return (this.#native.tryGenerate() ?? (await this.#native.generateBatchAsync(1))[0]) as T;
+    return (direct().tryGenerate(this.#native) ??
+      (await native().generateBatchAsync(this.#native, 1))[0]) as T;
   }
 
   /** Returns `size` ids, up to 10,000,000. It waits like `generateAsync`. */
   async generateBatchAsync(size: number): Promise<T[]> {
-    return (await this.#native.generateBatchAsync(count("the batch size", size))) as T[];
+    return (await native().generateBatchAsync(this.#native, count("the batch size", size))) as T[];
   }
 
   /** Returns the next id for this shard. Like `generate`, it never waits for the store. */
   generateFor(shard: Integer): T {
-    return this.#native.generateFor(integer("shard", shard)) as T;
+    return direct().generateFor(this.#native, integer("shard", shard)) as T;
   }
 
   /** Returns the next id for this shard. It waits like `generateAsync`. */
   async generateForAsync(shard: Integer): Promise<T> {
-    const id = this.#native.tryGenerateFor(integer("shard", shard)) as T | null;
+    const id = direct().tryGenerateFor(this.#native, integer("shard", shard)) as T | null;
     if (id !== null) {
       return id;
     }
@@ -171,7 +182,11 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
    * You do not need to close it: it is closed together with the original handle.
    */
   withField(name: string, value: Integer): Ids<T> {
-    const ids = this.#native.withField(text("the field's name", name), integer(name, value));
+    const ids = native().withField(
+      this.#native,
+      text("the field's name", name),
+      integer(name, value),
+    );
     return new Ids(ids, this.#isBigint);
   }
 
@@ -190,17 +205,15 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
    * If a Lamport counter is ahead of the store's clock, the call blocks while the store checks it.
    */
   observe(id: string | bigint): void {
-    const number = this.scheme.numberOf(id);
-    if (!this.#native.tryObserve(number)) {
-      this.#native.observe(number);
+    if (!direct().tryObserve(this.#native, checkId(id))) {
+      native().observe(this.#native, this.scheme.numberOf(id));
     }
   }
 
   /** Observes an id without blocking. Await it before you generate the next id. */
   async observeAsync(id: string | bigint): Promise<void> {
-    const number = this.scheme.numberOf(id);
-    if (!this.#native.tryObserve(number)) {
-      await this.#native.observeAsync(number);
+    if (!direct().tryObserve(this.#native, checkId(id))) {
+      await native().observeAsync(this.#native, this.scheme.numberOf(id));
     }
   }
 
@@ -216,28 +229,28 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
   /** Returns the state of the lease, without waiting. It reports a failing store before generation stops. */
   health(): Health<T> {
-    const { state, message, node, reserve } = this.#native.health();
+    const { state, message, node, reserve } = native().health(this.#native);
     return { state, message, node: shown(node, this.#isBigint), reserve: reserve ?? null };
   }
 
   /** Returns whether a call would get an id now. This can be true even if `health` is not good. */
   canGenerate(): boolean {
-    return this.#native.canGenerate();
+    return native().canGenerate(this.#native);
   }
 
   /** Returns wall time minus the timestamp in new ids, in milliseconds. */
   clockGap(): number {
-    return this.#native.clockGap();
+    return native().clockGap(this.#native);
   }
 
   /** Whether the handle was closed. */
   get closed(): boolean {
-    return !this.#native.isOpen();
+    return !native().isOpen(this.#native);
   }
 
   /** Releases the node id. This also happens when the process or worker exits. */
   close(): Promise<void> {
-    this.#closing ??= this.#native.close();
+    this.#closing ??= native().closeIds(this.#native);
     return this.#closing;
   }
 

@@ -4,65 +4,63 @@ import { channel } from "node:diagnostics_channel";
 import { isMainThread } from "node:worker_threads";
 import { load } from "./library.js";
 
-export interface NativeIds {
-  generateFunction(): () => string | bigint;
-  generateBatch(count: number): (string | bigint)[];
-  tryGenerate(): string | bigint | null;
-  generateBatchAsync(count: number): Promise<(string | bigint)[]>;
-  generateFor(shard: bigint): string | bigint;
-  tryGenerateFor(shard: bigint): string | bigint | null;
-  withField(name: string, value: bigint): NativeIds;
-  tryObserve(id: bigint): boolean;
-  observe(id: bigint): void;
-  observeAsync(id: bigint): Promise<void>;
-  scheme(): NativeScheme;
-  health(): {
-    state: "good" | "degraded" | "homeless";
-    message: string;
-    node?: bigint;
-    reserve?: number;
-  };
-  canGenerate(): boolean;
-  isOpen(): boolean;
-  clockGap(): number;
-  close(): Promise<void>;
+/** A Rust value. It also knows whether its ids are strings or `bigint`s. */
+interface Opaque<Kind> {
+  readonly kind: Kind;
 }
 
-export interface NativeScheme {
-  name(): string;
-  bits(): 64 | 128;
-  parse(text: string, form?: string): bigint;
-  format(id: bigint, form?: string): string;
-  formatPrefixed(prefix: string, id: bigint): string;
-  parsePrefixed(text: string, prefix: string): bigint;
-  isValid(id: string | bigint): boolean;
-  time(id: bigint): number;
-  inspect(id: bigint): {
-    scheme: string;
-    text: string;
-    time?: number;
-    node?: bigint;
-    sequence?: bigint;
-    fields: [string, bigint][];
-  };
-  toBytes(id: bigint): number[];
-  readBytes(bytes: Uint8Array): bigint;
-  at(nanos: bigint): bigint;
-  shardOfKey(key: Uint8Array): bigint;
-  between(fromNanos: bigint, toNanos: bigint): [bigint, bigint] | null;
+export type NativeIds = Opaque<"ids">;
+export type NativeScheme = Opaque<"scheme">;
+export type NativeSequence = Opaque<"sequence">;
+export type NativePublicIds = Opaque<"public ids">;
+
+type Id = string | bigint;
+
+/** What all ids of one scheme have in common, when they are inspected. */
+export interface Shape {
+  scheme: string;
+  hasTime: boolean;
+  hasNode: boolean;
+  hasSequence: boolean;
+  /** The names of the fields. */
+  names: string[];
 }
 
-export interface NativeSequence {
-  tryTake(count: number): bigint[] | null;
-  tryTakeTexts(count: number): string[] | null;
-  take(count: number): Promise<bigint[]>;
-  takeTexts(count: number): Promise<string[]>;
-  close(): Promise<void>;
-}
+/** The calls for single ids. They take times in nanoseconds since 1970, and return them in milliseconds. */
+interface Direct {
+  tryGenerate(ids: NativeIds): Id | null;
+  generateFor(ids: NativeIds, shard: bigint): Id;
+  tryGenerateFor(ids: NativeIds, shard: bigint): Id | null;
+  tryObserve(ids: NativeIds, id: Id): boolean;
 
-export interface NativePublicIds {
-  encode(id: string | bigint): string;
-  decode(text: string, isBigint: boolean): string | bigint;
+  tryTake(sequence: NativeSequence, count: number): bigint[] | null;
+  tryTakeTexts(sequence: NativeSequence, count: number): string[] | null;
+
+  encode(ids: NativePublicIds, id: Id): string;
+  decode(ids: NativePublicIds, text: string): Id;
+
+  name(scheme: NativeScheme): string;
+  bits(scheme: NativeScheme): 64 | 128;
+  number(scheme: NativeScheme, id: Id): bigint;
+  parse(scheme: NativeScheme, text: string, form?: string): Id;
+  format(scheme: NativeScheme, id: Id, form?: string): string;
+  formatPrefixed(scheme: NativeScheme, prefix: string, id: Id): string;
+  parsePrefixed(scheme: NativeScheme, text: string, prefix: string): Id;
+  isValid(scheme: NativeScheme, id: Id): boolean;
+  time(scheme: NativeScheme, id: Id): number;
+  timeOfText(text: string): number;
+  /** Writes the id's numbers, and returns its text. */
+  inspect(scheme: NativeScheme, id: Id, scratch: ArrayBuffer): string;
+  inspectWithShape(scheme: NativeScheme, id: Id, scratch: ArrayBuffer): [string, Shape];
+  /** Writes the bytes, and returns how many there are. */
+  toBytes(scheme: NativeScheme, id: Id, scratch: ArrayBuffer): number;
+  isUuid(text: string): boolean;
+  /** Writes 16 bytes, if the string is a UUID. */
+  uuidToBytes(text: string, scratch: ArrayBuffer): boolean;
+  fromBytes(scheme: NativeScheme, scratch: ArrayBuffer, count: number): Id;
+  at(scheme: NativeScheme, time: bigint): Id;
+  between(scheme: NativeScheme, from: bigint, to: bigint): [Id, Id] | null;
+  shardOfKey(scheme: NativeScheme, key: Uint8Array): bigint;
 }
 
 interface Settings {
@@ -90,16 +88,17 @@ interface Native {
   openIds(scheme: string, settings: Settings, variables: Variables): Promise<NativeIds>;
   randomIds(scheme: string): NativeIds;
   idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;
-  findScheme(scheme: string): NativeScheme;
+  findScheme(scheme: string, isBigint: boolean): NativeScheme;
+  anyUuidScheme(): NativeScheme;
   publicIds(
     prefix: string,
     scheme: string,
     keys: string | undefined,
+    isBigint: boolean,
     variables: Variables,
   ): NativePublicIds;
   schemeNames(): string[];
   uuidOfName(version: number, namespace: string, name: Uint8Array): string;
-  timeOfText(text: string): number;
   typeid(prefix: string, uuid: string): string;
   parseTypeid(text: string, prefix?: string): [string, string];
   openSequence(
@@ -108,6 +107,29 @@ interface Native {
     createAt: bigint | undefined,
     variables: Variables,
   ): Promise<NativeSequence>;
+  directFunctions(): Direct;
+
+  generateFunction(ids: NativeIds): () => Id;
+  checkBatch(ids: NativeIds, count: number): void;
+  generateBatchAsync(ids: NativeIds, count: number): Promise<Id[]>;
+  withField(ids: NativeIds, name: string, value: bigint): NativeIds;
+  observe(ids: NativeIds, id: bigint): void;
+  observeAsync(ids: NativeIds, id: bigint): Promise<void>;
+  schemeOf(ids: NativeIds): NativeScheme;
+  health(ids: NativeIds): {
+    state: "good" | "degraded" | "homeless";
+    message: string;
+    node?: bigint;
+    reserve?: number;
+  };
+  canGenerate(ids: NativeIds): boolean;
+  isOpen(ids: NativeIds): boolean;
+  clockGap(ids: NativeIds): number;
+  closeIds(ids: NativeIds): Promise<void>;
+
+  take(sequence: NativeSequence, count: number): Promise<bigint[]>;
+  takeTexts(sequence: NativeSequence, count: number): Promise<string[]>;
+  closeSequence(sequence: NativeSequence): Promise<void>;
 }
 
 let loaded: Native | undefined;
@@ -125,6 +147,20 @@ export function native(): Native {
   }
   return loaded;
 }
+
+let functions: Direct | undefined;
+
+/** The native functions that `direct.rs` calls with the least overhead. */
+export function direct(): Direct {
+  functions ??= native().directFunctions();
+  return functions;
+}
+
+/**
+ * Carries numbers and bytes to and from those functions, and holds nothing between two calls. If native code
+ * touched a small array of the caller's, V8 would first move it out of the heap, which takes longer than the call.
+ */
+export const scratch = new ArrayBuffer(128);
 
 /** `process.env`. In Bun, Jest and workers, it differs from the variables of the process. */
 export function variables(): Variables {

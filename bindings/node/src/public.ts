@@ -1,5 +1,5 @@
 import { checkOptions, type Integer, integer, optional, text } from "./arguments.js";
-import { type NativePublicIds, native, variables } from "./native.js";
+import { direct, type NativePublicIds, native, variables } from "./native.js";
 
 export interface PublicIdsOptions<IsBigint> {
   /** The scheme of the ids, or `uuid` for any version. The default is `number`: up to 64 bits. */
@@ -13,13 +13,18 @@ export interface PublicIdsOptions<IsBigint> {
 /** Encrypts the ids of one kind of entity, for use in URLs. */
 export class PublicIds<IsBigint extends boolean = false> {
   readonly #native: NativePublicIds;
-  readonly #isBigint: boolean;
 
   constructor(prefix: string, options: PublicIdsOptions<IsBigint> = {}) {
-    this.#isBigint = checkOptions(options, "scheme", "keys");
+    const isBigint = checkOptions(options, "scheme", "keys");
     const scheme = text("the scheme", options.scheme ?? "number");
     const keys = optional(text, "keys", options.keys);
-    this.#native = native().publicIds(text("the prefix", prefix), scheme, keys, variables());
+    this.#native = native().publicIds(
+      text("the prefix", prefix),
+      scheme,
+      keys,
+      isBigint,
+      variables(),
+    );
     // Both can be passed as callbacks.
     this.encode = this.encode.bind(this);
     this.decode = this.decode.bind(this);
@@ -27,12 +32,12 @@ export class PublicIds<IsBigint extends boolean = false> {
 
   /** Encrypts an id, and returns its public string. */
   encode(id: Integer): string {
-    return this.#native.encode(typeof id === "string" ? id : integer("the id", id));
+    return direct().encode(this.#native, typeof id === "string" ? id : integer("the id", id));
   }
 
   /** Decrypts a public string, and returns the id. Any invalid string throws the same `ERR_IDGEN_INVALID`. */
   decode(shown: string): IsBigint extends true ? bigint : string;
   decode(shown: string): bigint | string {
-    return this.#native.decode(text("the public id", shown), this.#isBigint);
+    return direct().decode(this.#native, text("the public id", shown));
   }
 }

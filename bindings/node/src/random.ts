@@ -58,7 +58,7 @@ export function uuidOfName(
 }
 
 function generator(scheme: string): Generate {
-  return native().randomIds(scheme).generateFunction() as Generate;
+  return native().generateFunction(native().randomIds(scheme)) as Generate;
 }
 
 /** Returns no id if the arguments name no time. */

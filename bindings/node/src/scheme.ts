@@ -5,9 +5,10 @@ import {
   isUint8Array,
   optional,
   shown,
+  string,
   text,
 } from "./arguments.js";
-import { type NativeScheme, native } from "./native.js";
+import { direct, type NativeScheme, native, type Shape, scratch } from "./native.js";
 import { nanoseconds, type Time } from "./time.js";
 
 /** A string encoding for ids. */
@@ -35,6 +36,20 @@ export interface Range<T = string> {
   last: T;
 }
 
+const scratchBytes = new Uint8Array(scratch);
+const floats = new Float64Array(scratch);
+const words = new BigUint64Array(scratch);
+
+// Where `inspect` finds each number: the first two in `floats`, and the others in `words`.
+const KEY = 0;
+const TIME = 1;
+const NODE = 2;
+const SEQUENCE = 3;
+const FIRST_FIELD = 4;
+
+/** The shape of each scheme that was inspected, by its key. */
+const shapes = new Map<number, Shape>();
+
 /** Parses, formats and inspects the ids of one scheme. It needs no store, and never waits. */
 export class Scheme<T extends string | bigint = string> {
   readonly #native: NativeScheme;
@@ -51,7 +66,8 @@ export class Scheme<T extends string | bigint = string> {
   static of(scheme: string, options: { bigint: true }): Scheme<bigint>;
   static of(scheme: string, options?: BigIntOption): Scheme<string | bigint>;
   static of(scheme: string, options: BigIntOption = {}): Scheme<string | bigint> {
-    return new Scheme(native().findScheme(text("the scheme", scheme)), checkOptions(options));
+    const isBigint = checkOptions(options);
+    return new Scheme(native().findScheme(text("the scheme", scheme), isBigint), isBigint);
   }
 
   /** Returns the names of the built-in schemes, except `sharded`, whose ids need a shard. */
@@ -61,67 +77,85 @@ export class Scheme<T extends string | bigint = string> {
 
   /** The scheme's name. */
   get name(): string {
-    return this.#native.name();
+    return direct().name(this.#native);
   }
 
   /** The width of the scheme's ids. */
   get bits(): 64 | 128 {
-    return this.#native.bits();
+    return direct().bits(this.#native);
   }
 
   /** Parses an id from a string in the encoding `form`, or in the scheme's default encoding. */
   parse(id: string, form?: Form): T {
-    return this.#id(this.#native.parse(text("the id", id), optional(text, "the form", form)));
+    return direct().parse(
+      this.#native,
+      string("the id", id),
+      optional(text, "the form", form),
+    ) as T;
   }
 
   /** Formats an id in the encoding `form`, or in the scheme's default encoding. */
   format(id: string | bigint, form?: Form): string {
-    return this.#native.format(this.numberOf(id), optional(text, "the form", form));
+    return direct().format(this.#native, checkId(id), optional(text, "the form", form));
   }
 
   /** Formats an id as `idgen generate --prefix` does, such as `order_1asd13xh1f800`. */
   formatPrefixed(prefix: string, id: string | bigint): string {
-    return this.#native.formatPrefixed(text("the prefix", prefix), this.numberOf(id));
+    return direct().formatPrefixed(this.#native, text("the prefix", prefix), checkId(id));
   }
 
   /** Parses the result of `formatPrefixed`. Any other prefix throws. */
   parsePrefixed(id: string, prefix: string): T {
-    return this.#id(this.#native.parsePrefixed(text("the id", id), text("the prefix", prefix)));
+    return direct().parsePrefixed(
+      this.#native,
+      text("the id", id),
+      text("the prefix", prefix),
+    ) as T;
   }
 
   /** Returns an id's timestamp. */
   timeOf(id: string | bigint): Date {
-    return new Date(this.#native.time(this.numberOf(id)));
+    return new Date(direct().time(this.#native, checkId(id)));
   }
 
   /** Decodes an id into its timestamp, node id, sequence number and other fields. */
   inspect(id: string | bigint): Inspection<T> {
-    const found = this.#native.inspect(this.numberOf(id));
-    const fields = found.fields.map(([name, value]) => [name, shown(value, this.#isBigint)]);
+    let idText = direct().inspect(this.#native, checkId(id), scratch);
+    let shape = shapes.get(floats[KEY] as number);
+    if (shape === undefined) {
+      [idText, shape] = direct().inspectWithShape(this.#native, id, scratch);
+      shapes.set(floats[KEY] as number, shape);
+    }
+
+    const fields: Record<string, T> = {};
+    let at = FIRST_FIELD;
+    for (const name of shape.names) {
+      fields[name] = this.#word(at++);
+    }
     return {
-      scheme: found.scheme,
-      text: found.text,
-      time: found.time === undefined ? null : new Date(found.time),
-      node: shown(found.node, this.#isBigint),
-      sequence: shown(found.sequence, this.#isBigint),
-      fields: Object.fromEntries(fields),
+      scheme: shape.scheme,
+      text: idText,
+      time: shape.hasTime ? new Date(floats[TIME] as number) : null,
+      node: shape.hasNode ? this.#word(NODE) : null,
+      sequence: shape.hasSequence ? this.#word(SEQUENCE) : null,
+      fields,
     };
   }
 
   /** Returns the range of ids with `from <= time < to`, or `null` if there are none. */
   between(from: Time, to: Time): Range<T> | null {
-    const ends = this.#native.between(nanoseconds(from), nanoseconds(to));
-    return ends && { first: this.#id(ends[0]), last: this.#id(ends[1]) };
+    const ends = direct().between(this.#native, nanoseconds(from), nanoseconds(to));
+    return ends && { first: ends[0] as T, last: ends[1] as T };
   }
 
   /** Returns an id with the given time and random bits, for a backfill. Use it with `uuid-v7` or `ulid`. */
   at(time: Time): T {
-    return this.#id(this.#native.at(nanoseconds(time)));
+    return direct().at(this.#native, nanoseconds(time)) as T;
   }
 
   /** Hashes a key to a shard. The result is the same in every language. A string is encoded as UTF-8. */
   shardOfKey(key: string | Uint8Array): number {
-    const shard = Number(this.#native.shardOfKey(bytesToHash("key", key)));
+    const shard = Number(direct().shardOfKey(this.#native, bytesToHash("key", key)));
     if (!Number.isSafeInteger(shard)) {
       throw invalid(`this shard of ${this.name} needs more than the 53 bits of a number`);
     }
@@ -130,12 +164,12 @@ export class Scheme<T extends string | bigint = string> {
 
   /** Returns whether the value is an id of this scheme. */
   isValid(id: unknown): boolean {
-    return (typeof id === "string" || typeof id === "bigint") && this.#native.isValid(id);
+    return (typeof id === "string" || typeof id === "bigint") && direct().isValid(this.#native, id);
   }
 
   /** Returns the id as 8 or 16 big-endian bytes. */
   toBytes(id: string | bigint): Uint8Array {
-    return Uint8Array.from(this.#native.toBytes(this.numberOf(id)));
+    return copyOfScratch(direct().toBytes(this.#native, checkId(id), scratch));
   }
 
   /** Converts the result of `toBytes` back to an id. */
@@ -143,20 +177,41 @@ export class Scheme<T extends string | bigint = string> {
     if (!isUint8Array(bytes)) {
       throw invalid("the bytes must be a Uint8Array or a Buffer");
     }
-    return this.#id(this.#native.readBytes(bytes));
-  }
 
-  #id(id: bigint): T {
-    return (this.#isBigint ? id : this.#native.format(id)) as T;
+    // The native function refuses a wrong length before it reads the bytes.
+    if (bytes.length <= scratchBytes.length) {
+      scratchBytes.set(bytes);
+    }
+    return direct().fromBytes(this.#native, scratch, bytes.length) as T;
   }
 
   /** @internal */
   numberOf(id: string | bigint): bigint {
-    if (typeof id === "number") {
-      throw invalid("an id must be a string or a bigint, because a number may have been rounded");
-    }
-    return typeof id === "bigint" ? id : this.#native.parse(text("the id", id));
+    return direct().number(this.#native, checkId(id));
   }
+
+  /** Returns a number that `inspect` has written. */
+  #word(index: number): T {
+    return shown(words[index], this.#isBigint) as T;
+  }
+}
+
+/** @internal An unpaired surrogate needs no check here, because its replacement is in no id's alphabet. */
+export function checkId(id: string | bigint): string | bigint {
+  if (typeof id === "number") {
+    throw invalid("an id must be a string or a bigint, because a number may have been rounded");
+  }
+  return typeof id === "bigint" ? id : string("the id", id);
+}
+
+/** @internal Returns the first bytes that a native function has written. */
+export function copyOfScratch(count: number): Uint8Array {
+  // `slice` takes twice as long for so few bytes.
+  const bytes = new Uint8Array(count);
+  for (let at = 0; at < count; at++) {
+    bytes[at] = scratchBytes[at] as number;
+  }
+  return bytes;
 }
 
 /** @internal Returns the bytes themselves, or a string's UTF-8. */
@@ -166,11 +221,14 @@ export function bytesToHash(name: string, value: string | Uint8Array): Uint8Arra
     : Buffer.from(text(`a ${name} other than a Uint8Array`, value));
 }
 
-const schemes = new Map<string, Scheme>();
+const byName = new Map<string, Scheme>();
 
 /** @internal `Scheme.of`, with a cache. */
 export function named(name: string): Scheme {
-  const scheme = schemes.get(name) ?? Scheme.of(name);
-  schemes.set(name, scheme);
+  let scheme = byName.get(name);
+  if (scheme === undefined) {
+    scheme = Scheme.of(name);
+    byName.set(name, scheme);
+  }
   return scheme;
 }

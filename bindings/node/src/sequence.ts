@@ -10,7 +10,7 @@ import {
   optional,
   text,
 } from "./arguments.js";
-import { type NativeSequence, native, variables } from "./native.js";
+import { direct, type NativeSequence, native, variables } from "./native.js";
 
 export interface SequenceOptions extends BigIntOption {
   /** The address of a server, a folder, or `this-machine`. The default is `IDGEN_STORE`. */
@@ -68,7 +68,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
 
   /** Returns unused numbers to the store if possible. This also happens when the process or worker exits. */
   close(): Promise<void> {
-    this.#closing ??= this.#native.close();
+    this.#closing ??= native().closeSequence(this.#native);
     return this.#closing;
   }
 
@@ -77,7 +77,9 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
   }
 
   #fromMemory(size: number): (string | bigint)[] | null {
-    return this.#isBigint ? this.#native.tryTake(size) : this.#native.tryTakeTexts(size);
+    return this.#isBigint
+      ? direct().tryTake(this.#native, size)
+      : direct().tryTakeTexts(this.#native, size);
   }
 
   /**
@@ -87,7 +89,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
   async #enqueue(size: number): Promise<(string | bigint)[]> {
     const take = async (): Promise<(string | bigint)[]> =>
       this.#fromMemory(size) ??
-      (this.#isBigint ? this.#native.take(size) : this.#native.takeTexts(size));
+      (this.#isBigint ? native().take(this.#native, size) : native().takeTexts(this.#native, size));
     const turn = (this.#last ?? Promise.resolve()).then(take, (error: unknown) =>
       isIdgenError(error) && error.code === "ERR_IDGEN_UNAVAILABLE"
         ? Promise.reject(error)

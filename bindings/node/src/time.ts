@@ -69,7 +69,10 @@ export function nanoseconds(time: Time): bigint {
 
 /** Recognises the values of a polyfill too. */
 function isTemporal(value: unknown): value is ExactTime {
-  return Object.prototype.toString.call(value).startsWith("[object Temporal.");
+  const tag = (value as { [Symbol.toStringTag]?: unknown } | null | undefined)?.[
+    Symbol.toStringTag
+  ];
+  return typeof tag === "string" && tag.startsWith("Temporal.");
 }
 
 function isIndex(value: unknown): boolean {

@@ -22,6 +22,36 @@ test("an id gets the time that is given", () => {
   }
 });
 
+test("a character is not mistaken for the digit in its lowest byte", () => {
+  // U+0131 ends in the byte of the digit 1.
+  const id = uuid7(time);
+  assert.ok(isValid(id) && isValid("1", "snowflake"));
+  assert.ok(!isValid(id.replace("1", "\u0131")) && !isValid("\u0131", "snowflake"));
+  assert.throws(() => timeOf("\u0131", "snowflake"), /\u0131/);
+});
+
+test("a long string or array is read whole, or refused", () => {
+  const prefix = "a".repeat(63);
+  const id = uuid7(time);
+  const scheme = idgen.Scheme.of("uuid-v7");
+  assert.equal(scheme.parsePrefixed(scheme.formatPrefixed(prefix, id), prefix), id);
+
+  for (let length = 37; length < 200; length++) {
+    assert.ok(!isValid(id.padEnd(length, "\0")), String(length));
+    assert.throws(() => fromBytes(new Uint8Array(length)), new RegExp(`found ${length}$`));
+  }
+});
+
+test("bytes and inspections share no memory between calls", () => {
+  const [first, second] = [uuid7(time), uuid7(time)];
+  const bytes = [toBytes(first), toBytes(second)];
+  const found = idgen.Scheme.of("uuid-v7").inspect(first);
+  idgen.Scheme.of("twitter").inspect("1541815603606036480");
+
+  assert.deepEqual(bytes.map(fromBytes), [first, second]);
+  assert.deepEqual(found, idgen.Scheme.of("uuid-v7").inspect(first));
+});
+
 test("the arguments of a callback are no time", () => {
   const made = [ulid(), ...[5, 4].map(ulid), ...Array.from({ length: 2 }, ulid), ulid({ seq: 1 })];
   assert.deepEqual([...made].sort(), made);

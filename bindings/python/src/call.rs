@@ -3,14 +3,37 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use idgen_binding::{Language, Pending, SLICE};
+use idgen_binding::{Kind, Language, Pending, SLICE};
+use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyTuple, PyType};
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 /// The result of `__reduce__`: the function that loads a pickle, and its arguments.
 pub(crate) type Reduced<'py> = (Bound<'py, PyAny>, Bound<'py, PyTuple>);
+
+/// The class of each kind of error. It is set at import, so a forked child can never find it half
+/// initialised.
+static ERROR_CLASSES: PyOnceLock<Vec<(Kind, Py<PyType>)>> = PyOnceLock::new();
+
+pub(crate) fn find_error_classes(py: Python<'_>) -> PyResult<()> {
+    let module = py.import("idgen._errors")?;
+    let mut classes = Vec::new();
+    for (kind, name) in [
+        (Kind::Invalid, "InvalidError"),
+        (Kind::Unavailable, "UnavailableError"),
+        (Kind::Refused, "RefusedError"),
+        (Kind::Closed, "ClosedError"),
+        (Kind::Internal, "Error"),
+    ] {
+        classes.push((kind, module.getattr(name)?.cast_into::<PyType>()?.unbind()));
+    }
+
+    ERROR_CLASSES.get_or_init(py, || classes);
+    Ok(())
+}
 
 /// An exception. It is boxed, so that a successful call's result fits in registers.
 pub(crate) struct Error(Box<PyErr>);
@@ -25,12 +48,14 @@ impl Error {
 impl From<idgen_binding::Error> for Error {
     #[cold]
     fn from(error: idgen_binding::Error) -> Self {
-        let exception = Python::attach(|py| {
-            let class =
-                helper(py, "error_class")?.call1((error.kind.name(),))?.cast_into::<PyType>()?;
-            Ok(PyErr::from_type(class, error.message_in(Language::Python)))
-        });
-        exception.unwrap_or_else(|failed: PyErr| failed).into()
+        Python::attach(|py| {
+            let message = error.message_in(Language::Python);
+            let mut classes = ERROR_CLASSES.get(py).into_iter().flatten();
+            match classes.find(|(kind, _)| *kind == error.kind) {
+                Some((_, class)) => PyErr::from_type(class.bind(py).clone(), message).into(),
+                None => PyRuntimeError::new_err(message).into(),
+            }
+        })
     }
 }
 

@@ -310,7 +310,7 @@ impl Ids {
 
     /// Formats an id in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (id, form = None))]
-    fn format(&self, id: &Any<'_>, form: Option<&str>) -> Result<String> {
+    fn format<'py>(&self, id: &Any<'py>, form: Option<&str>) -> Result<Any<'py>> {
         self.scheme().format(id, form)
     }
 

@@ -33,7 +33,6 @@ impl PublicIds {
     fn decode<'py>(&self, text: &Bound<'py, pyo3::types::PyString>) -> Result<Bound<'py, PyAny>> {
         let id = self.0.decode(&text.to_string_lossy())?;
         let scheme = &self.0.scheme;
-        let own_text = scheme.format(id, None)?;
-        Ok(IdType::default_of(scheme).make(text.py(), id, || own_text)?)
+        Ok(IdType::default_of(scheme).make(text.py(), id, || scheme.text(id))?)
     }
 }

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 
+use once_cell::race::OnceBox;
 use pyo3::prelude::*;
-use pyo3::types::{PyBytes, PyString};
+use pyo3::types::{PyBytes, PyDict, PyString, PyTuple};
 
-use crate::call::{Result, helper, invalid};
+use crate::call::{Result, invalid};
+use crate::time;
 use crate::value::{self, IdType};
 
 type Id<'py> = Bound<'py, PyAny>;
@@ -36,19 +38,32 @@ pub(crate) fn store_text(store: Option<&Bound<'_, PyAny>>) -> Result<Option<Stri
 }
 
 impl Scheme {
+    /// Converts an id that the scheme has returned.
+    #[inline]
     fn make<'py>(&self, py: Python<'py>, id: u128) -> Result<Id<'py>> {
-        let text = self.scheme.format(id, None)?;
-        Ok(self.id_type.make(py, id, || text)?)
+        Ok(self.id_type.make(py, id, || self.scheme.text(id))?)
     }
+}
+
+/// Creates an `idgen.Inspection` from its items. This skips `__new__`, which is slow Python code.
+fn inspection<'py>(items: &Bound<'py, PyTuple>) -> PyResult<Bound<'py, PyAny>> {
+    static NEW_AND_CLASS: OnceBox<[Py<PyAny>; 2]> = OnceBox::new();
+    let py = items.py();
+    let [new, class] = NEW_AND_CLASS.get_or_try_init(|| {
+        let new = py.get_type::<PyTuple>().getattr("__new__")?;
+        let class = py.import("idgen")?.getattr("Inspection")?;
+        PyResult::Ok(Box::new([new.unbind(), class.unbind()]))
+    })?;
+    new.bind(py).call1((class, items))
 }
 
 #[pymethods]
 impl Scheme {
     #[new]
     #[pyo3(signature = (scheme, *, id_type = None))]
-    fn new(scheme: PathBuf, id_type: Option<&Bound<'_, PyAny>>) -> Result<Self> {
+    pub(crate) fn new(scheme: PathBuf, id_type: Option<&Bound<'_, PyAny>>) -> Result<Self> {
         let scheme = idgen_binding::Scheme::find(&path_text(scheme)?)?;
-        Ok(Self { scheme, id_type: IdType::of(id_type)?.unwrap_or(IdType::default_of(&scheme)) })
+        Ok(Self { id_type: IdType::of(id_type)?.unwrap_or(IdType::default_of(&scheme)), scheme })
     }
 
     /// Returns the names of the built-in schemes, except `sharded`, whose ids need a shard.
@@ -94,14 +109,19 @@ impl Scheme {
 
     /// Formats an id in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (id, form = None))]
-    pub(crate) fn format(&self, id: &Id<'_>, form: Option<&str>) -> Result<String> {
+    pub(crate) fn format<'py>(&self, id: &Id<'py>, form: Option<&str>) -> Result<Id<'py>> {
         let form = form.map(idgen_binding::form).transpose()?;
-        Ok(self.scheme.format(value::read(id, &self.scheme)?, form)?.to_string())
+        let number = value::read(id, &self.scheme)?;
+        match self.scheme.try_format(number, form, |text| value::make_string(id.py(), text)) {
+            Some(text) => text,
+            None => value::make_string(id.py(), self.scheme.format(number, form)?),
+        }
     }
 
     /// Formats an id as `idgen generate --prefix` does, such as "order_1asd13xh1f800".
-    fn format_prefixed(&self, prefix: &str, id: &Id<'_>) -> Result<String> {
-        Ok(self.scheme.format_prefixed(prefix, value::read(id, &self.scheme)?)?.to_string())
+    fn format_prefixed<'py>(&self, prefix: &str, id: &Id<'py>) -> Result<Bound<'py, PyString>> {
+        let text = self.scheme.format_prefixed(prefix, value::read(id, &self.scheme)?)?;
+        Ok(PyString::new(id.py(), &text))
     }
 
     /// Parses the result of `format_prefixed`. Any other prefix raises InvalidError.
@@ -110,17 +130,32 @@ impl Scheme {
     }
 
     /// Returns an id's timestamp, in UTC.
-    fn time_of<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
-        value::datetime(id.py(), self.scheme.time(value::read(id, &self.scheme)?)?)
+    pub(crate) fn time_of<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
+        time::datetime(id.py(), self.scheme.time(value::read(id, &self.scheme)?)?)
     }
 
     /// Decodes an id into its timestamp, node id, sequence number and other fields.
     pub(crate) fn inspect<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
+        let py = id.py();
         let number = value::read(id, &self.scheme)?;
-        let idgen_binding::Inspection { scheme, text, time, node, sequence, fields } =
-            self.scheme.inspect(number)?;
-        let parts = (scheme, number, text, time, node, sequence, fields);
-        Ok(helper(id.py(), "inspection")?.call1(parts)?)
+        let found = self.scheme.inspect(number)?;
+
+        let fields = PyDict::new(py);
+        for (name, value) in found.names().zip(found.values()) {
+            fields.set_item(name.as_str(), value)?;
+        }
+
+        let items = (
+            found.scheme_name(),
+            IdType::Int.make(py, number, || found.text())?,
+            value::make_string(py, found.text())?,
+            found.time().map_or(Ok(None), |nanos| time::datetime_if_in_range(py, nanos))?,
+            found.time(),
+            found.node(),
+            found.sequence(),
+            fields,
+        );
+        Ok(inspection(&items.into_pyobject(py)?)?)
     }
 
     /// Returns the smallest and the largest id with `start <= time < end`, or None if there is
@@ -131,16 +166,15 @@ impl Scheme {
         end: &Bound<'py, PyAny>,
     ) -> Result<Option<(Id<'py>, Id<'py>)>> {
         let py = start.py();
-        let nanos = |time| helper(py, "unix_ns")?.call1((time,))?.extract::<i128>();
-        let Some(ids) = self.scheme.between(nanos(start)?, nanos(end)?)? else { return Ok(None) };
+        let ids = self.scheme.between(time::unix_nanos(start)?, time::unix_nanos(end)?)?;
+        let Some(ids) = ids else { return Ok(None) };
         Ok(Some((self.make(py, *ids.start())?, self.make(py, *ids.end())?)))
     }
 
     /// Returns an id with the given time and random bits, for a backfill. Of the built-in schemes,
     /// use "uuid-v7" or "ulid".
-    fn at<'py>(&self, time: &Bound<'py, PyAny>) -> Result<Id<'py>> {
-        let nanos = helper(time.py(), "unix_ns")?.call1((time,))?.extract()?;
-        self.make(time.py(), self.scheme.at(nanos)?)
+    pub(crate) fn at<'py>(&self, time: &Bound<'py, PyAny>) -> Result<Id<'py>> {
+        self.make(time.py(), self.scheme.at(time::unix_nanos(time)?)?)
     }
 
     /// Hashes a key to a shard. The result is the same in every language. A str is encoded as
@@ -150,9 +184,11 @@ impl Scheme {
     }
 
     /// Returns whether the value is an id of this scheme.
-    fn is_valid(&self, id: &Id<'_>) -> bool {
+    pub(crate) fn is_valid(&self, id: &Id<'_>) -> bool {
         match id.cast::<PyString>() {
-            Ok(text) => text.to_str().is_ok_and(|text| self.scheme.is_text_valid(text)),
+            Ok(text) => text
+                .to_str()
+                .is_ok_and(|text| self.scheme.try_parse(text.as_bytes(), None).is_some()),
             Err(_) => value::read(id, &self.scheme).is_ok_and(|id| self.scheme.is_valid(id)),
         }
     }
@@ -164,8 +200,12 @@ impl Scheme {
 
     /// Converts the result of `to_bytes` back to an id.
     #[pyo3(name = "from_bytes")]
-    fn read_bytes<'py>(&self, py: Python<'py>, data: Vec<u8>) -> Result<Id<'py>> {
-        self.make(py, self.scheme.read_bytes(&data)?)
+    fn read_bytes<'py>(&self, py: Python<'py>, data: &Bound<'py, PyAny>) -> Result<Id<'py>> {
+        let id = match data.cast::<PyBytes>() {
+            Ok(bytes) => self.scheme.read_bytes(bytes.as_bytes())?,
+            Err(_) => self.scheme.read_bytes(&data.extract::<Vec<u8>>()?)?,
+        };
+        self.make(py, id)
     }
 
     fn __repr__(&self) -> String {

@@ -8,7 +8,7 @@ use pyo3::pybacked::PyBackedBytes;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBool, PyInt, PyString, PyType};
 
-use crate::call::{Result, helper, invalid};
+use crate::call::{Result, invalid};
 
 /// The Python type of the ids that a handle or a scheme returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,20 +73,18 @@ impl IdType {
 }
 
 /// Reads an id that is given as `int`, as `str` in the scheme's text form, or as `uuid.UUID`.
+#[inline]
 pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
+    // The checks below take several times as long as the rest of a call.
+    if let Some(number) = small_int(id) {
+        return Ok(number.into());
+    }
     if let Ok(text) = id.cast::<PyString>() {
         return Ok(scheme.parse(&text.to_string_lossy(), None)?);
     }
-    // The checks below take several times as long as the rest of a call.
-    if id.is_exact_instance_of::<PyInt>()
-        && let Ok(number) = id.extract::<u64>()
-    {
-        return Ok(number.into());
-    }
 
-    let uuid = uuid_class(id.py())?;
-    if id.is_instance(uuid.class.bind(id.py()))? {
-        return Ok(id.getattr(&uuid.int)?.extract()?);
+    if let Some(number) = read_uuid(id)? {
+        return Ok(number);
     }
 
     // NumPy's integers have `__index__`. A float has lost digits.
@@ -100,6 +98,50 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     number
         .extract()
         .map_err(|_| invalid("expected an id that is not negative and has at most 128 bits"))
+}
+
+/// Reads an `int` from 0 to 2^63 - 1. Python's functions for unsigned numbers are slower.
+#[inline(always)]
+fn small_int(id: &Bound<'_, PyAny>) -> Option<u64> {
+    if !id.is_exact_instance_of::<PyInt>() {
+        return None;
+    }
+
+    let mut overflow = 0;
+    // SAFETY: the object is an `int`, so the function raises nothing. After an overflow it returns -1.
+    unsafe { ffi::PyLong_AsLongLongAndOverflow(id.as_ptr(), &raw mut overflow) }.try_into().ok()
+}
+
+/// Returns the number of a `uuid.UUID`, or `None` for any other object.
+#[inline]
+pub(crate) fn read_uuid(id: &Bound<'_, PyAny>) -> Result<Option<u128>> {
+    let uuid = uuid_class(id.py())?;
+    if !id.is_instance(uuid.class.bind(id.py()))? {
+        return Ok(None);
+    }
+    Ok(Some(id.getattr(&uuid.int)?.extract()?))
+}
+
+/// Like [`read_uuid`], but also reads the UUIDs of other libraries, such as uuid-utils. They are not
+/// `uuid.UUID` objects, but have its attributes.
+pub(crate) fn read_any_uuid(id: &Bound<'_, PyAny>) -> Result<Option<u128>> {
+    match read_uuid(id)? {
+        None if id.hasattr(pyo3::intern!(id.py(), "urn"))? => {
+            Ok(Form::Uuid.try_decode(id.str()?.to_string_lossy().as_bytes()))
+        }
+        found => Ok(found),
+    }
+}
+
+/// Creates a `uuid.UUID`.
+pub(crate) fn make_uuid(py: Python<'_>, id: u128) -> Result<Bound<'_, PyAny>> {
+    Ok(uuid(py, id).ok_or_else(|| PyErr::fetch(py))?)
+}
+
+/// Creates a `str`.
+#[inline]
+pub(crate) fn make_string(py: Python<'_>, text: TextBuf) -> Result<Bound<'_, PyAny>> {
+    Ok(string(py, &Aligned(text)).ok_or_else(|| PyErr::fetch(py))?)
 }
 
 /// Passes the bytes of a name or a key to `hash`. A string with an unpaired surrogate has no UTF-8,
@@ -119,11 +161,6 @@ pub(crate) fn hashing<T>(
         ))
     })?;
     Ok(hash(&bytes)?)
-}
-
-/// Converts nanoseconds since 1970 to a `datetime` in UTC.
-pub(crate) fn datetime(py: Python<'_>, nanos: i128) -> Result<Bound<'_, PyAny>> {
-    Ok(helper(py, "datetime_of")?.call1((nanos,))?)
 }
 
 /// Reads the value for a data field.

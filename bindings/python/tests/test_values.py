@@ -4,13 +4,14 @@ import json
 import os
 import pickle
 import zipfile
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 from uuid import MAX, NIL, UUID
 
 import idgen
 import pytest
 
+MILLISECOND = timedelta(milliseconds=1)
 # RFC 9562, appendix A.
 TIME = datetime(2022, 2, 22, 19, 22, 22, tzinfo=UTC)
 V1, V7 = "C232AB00-9414-11EC-B3C8-9F6BDECED846", UUID("017F22E2-79B0-7CC3-98C4-DC0C0C07398F")
@@ -53,6 +54,19 @@ def test_a_time_beyond_a_datetime_is_told_from_none():
             idgen.time_of(id)
 
 
+@pytest.mark.parametrize("zone", [UTC, timezone(timedelta(hours=-3, minutes=-30))])
+def test_times_agree_with_the_arithmetic_of_datetime(zone):
+    epoch = datetime(1970, 1, 1, tzinfo=UTC)
+    last = datetime.max.replace(microsecond=999_000, tzinfo=UTC) - epoch
+    scheme = idgen.Scheme("ulid", id_type=int)
+
+    for millis in [*range(0, last // MILLISECOND, 86_399_999_983), last // MILLISECOND]:
+        time = epoch + millis * MILLISECOND
+        found = scheme.time_of(millis << 80)
+        assert (found, found.tzinfo, found.fold) == (time, UTC, 0)
+        assert scheme.at(time.astimezone(zone)) >> 80 == millis
+
+
 def test_a_string_without_utf8_is_not_hashed():
     with pytest.raises(UnicodeEncodeError):
         idgen.uuid_of_name("dns", "tea\ud83c")
@@ -69,7 +83,7 @@ def test_the_import_loads_no_slow_module(python):
         print(*set(sys.modules) - before)
     """
     loaded = set(python(program).split())
-    assert "idgen" in loaded and loaded.isdisjoint({"collections", "functools", "logging", "re", "typing"})
+    assert "idgen" in loaded and loaded.isdisjoint({"collections", "functools", "logging", "re", "threading", "typing"})
 
 
 def test_exceptions_and_shared_handles_outlast_a_test_that_unloads_its_imports(python):

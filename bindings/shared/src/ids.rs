@@ -265,8 +265,9 @@ impl Ids {
     /// The scheme, which reads, writes and inspects ids. It changes if the fleet changes its layout,
     /// so do not keep it. This works on a closed handle too.
     #[must_use]
+    #[inline]
     pub fn scheme(&self) -> Scheme {
-        Scheme::new(*self.0.ids.scheme(), self.0.ids.latest_succession().copied())
+        Scheme::new(self.0.ids.scheme(), self.0.ids.latest_succession())
     }
 
     /// The state of the lease. The call does not wait, except

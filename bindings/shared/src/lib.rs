@@ -29,7 +29,7 @@
 //!   once and [share](Ids::share) it among identical copies.
 //! - Forward [`log`] events to the language's logging system.
 //! - Export [`metrics()`] and [`prometheus_metrics`].
-//! - Offer the calls in `bindings/calls.json`, and pass the tests in `bindings/vectors.json`.
+//! - Offer and benchmark the calls in `bindings/calls.json`, and pass the tests in `bindings/vectors.json`.
 //!
 //! # What a package can rely on
 //!
@@ -47,6 +47,7 @@ mod error;
 mod exit;
 mod health;
 mod ids;
+mod inspection;
 pub mod log;
 mod metrics;
 mod options;
@@ -58,6 +59,7 @@ mod scheme;
 mod sequence;
 mod sharers;
 mod time;
+mod uuid;
 
 pub use advice::Language;
 pub use error::{Error, Kind, guard};
@@ -70,14 +72,16 @@ pub use idgen::text::{Form, TextBuf};
 pub use idgen::typed::TypedText;
 pub use idgen_fork::without_signals;
 pub use ids::Ids;
+pub use inspection::Inspection;
 pub use metrics::{metrics, metrics_with_closed, prometheus_metrics};
 pub use options::Options;
 pub use pending::{Pending, SLICE};
 pub use prefixed::{parse_typeid, typeid};
 pub use public::PublicIds;
-pub use scheme::{IdBytes, Inspection, Scheme, form, uuid_of_name};
+pub use scheme::{IdBytes, Scheme, form};
 pub use sequence::SequenceHandle;
-pub use time::{time_of_text, time_of_uuid};
+pub use time::{seconds_and_nanos, time_of_text, time_of_uuid};
+pub use uuid::{is_uuid, uuid_of_name};
 
 /// The version of the packages.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -14,7 +14,7 @@ impl Scheme {
     #[inline]
     pub fn format_prefixed(&self, prefix: &str, id: u128) -> Result<TypedText, Error> {
         let prefix = Prefix::try_new(prefix).map_err(Error::invalid)?;
-        self.with_scheme_of(id, |scheme| scheme.typed(prefix, id))
+        Ok(self.scheme_of(id)?.typed(prefix, id))
     }
 
     /// Parses the result of [`format_prefixed`](Self::format_prefixed). Without an `expected`
@@ -28,7 +28,7 @@ impl Scheme {
             64 => decode::<u64>(text, expected)?.1.into(),
             _ => decode::<u128>(text, expected)?.1,
         };
-        self.with_scheme_of(id, |_| id)
+        self.checked(id)
     }
 }
 

@@ -31,8 +31,8 @@ impl PublicIds {
             _ => Error::invalid(error),
         })?;
         let scheme = match scheme {
-            "number" => Scheme::new(Numbers::SCHEME, None),
-            "uuid" => Scheme::new(idgen::Scheme::of::<idgen::uuid::AnyUuid>(), None),
+            "number" => Scheme::new(&Numbers::SCHEME, None),
+            "uuid" => Scheme::any_uuid(),
             // The usual error would quote a key that was passed in the wrong place.
             _ if public::PublicIds::<Numbers>::new(prefix, scheme).is_ok() => {
                 return Err(Error::invalid("the scheme looks like a key; swap the arguments"));
@@ -47,7 +47,7 @@ impl PublicIds {
     /// # Errors
     /// Returns an error if the number is not a valid id of the scheme.
     pub fn encode(&self, id: u128) -> Result<String, Error> {
-        self.scheme.with_scheme_of(id, |scheme| self.ids.encode_as(scheme, id))
+        Ok(self.ids.encode_as(self.scheme.scheme_of(id)?, id))
     }
 
     /// Decrypts a public string. The id may belong to the scheme's predecessor.
@@ -60,7 +60,7 @@ impl PublicIds {
             _ => self.ids.decode(text),
         };
         id.ok()
-            .and_then(|id| self.scheme.with_scheme_of(id, |_| id).ok())
+            .filter(|&id| self.scheme.is_valid(id))
             .ok_or_else(|| Error::invalid(public::Error::Text))
     }
 }

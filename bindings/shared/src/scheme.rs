@@ -1,38 +1,24 @@
 //! `Scheme`: parses, formats and inspects ids, without a generator.
 
 use std::ops::{Deref, RangeInclusive};
+use std::sync::Arc;
 
-use idgen::layout::Kind;
 use idgen::succession::{Issuer, Succession};
-use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
-use idgen::{ParseIdError, Recipe, UnixTime};
+use idgen::uuid::AnyUuid;
+use idgen::{ParseIdError, Recipe, UnixTime, interned};
 
 use crate::advice::Advice;
-use crate::{Error, Form, TextBuf};
+use crate::{Error, Form, Inspection, TextBuf};
 
-/// A scheme, and its predecessor if it has one. No call waits, or needs a store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Scheme {
-    scheme: idgen::Scheme,
-    succession: Option<Succession>,
-}
-
-/// The decoded parts of an id.
+/// A scheme, and its predecessor if it has one. It is cheap to clone. No call waits, or needs a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Inspection {
-    /// The name of the id's scheme.
-    pub scheme: String,
-    /// The id in the scheme's text form.
-    pub text: String,
-    /// When the id's tick began, in nanoseconds since 1970; `None` if the scheme keeps no time.
-    pub time: Option<i128>,
-    /// The node id; `None` if the layout has none.
-    pub node: Option<u64>,
-    /// The number within the tick; `None` if the layout has none.
-    pub sequence: Option<u64>,
-    /// The name and value of each field but the unused ones, from the highest bits to the lowest.
-    pub fields: Vec<(String, u64)>,
+pub struct Scheme {
+    scheme: &'static idgen::Scheme,
+    succession: Option<Arc<Succession>>,
 }
+
+/// Looks for the scheme of an id that is invalid, or that may belong to a predecessor.
+type Find = fn(&Scheme, u128) -> Result<&'static idgen::Scheme, Error>;
 
 /// An id's 8 or 16 bytes, the highest first, in a stack buffer that dereferences to a slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,10 +44,16 @@ impl Scheme {
     /// If there is neither, or the file is wrong.
     pub fn find(scheme: &str) -> Result<Self, Error> {
         if let Some(entry) = idgen::find(scheme) {
-            return Ok(Self::new(entry.scheme, None));
+            return Ok(Self::new(&entry.scheme, None));
         }
         let recipe = Recipe::load_with_data(scheme)?;
-        Ok(Self::new(recipe.scheme, recipe.succession))
+        Ok(Self::new(interned(&recipe.scheme), recipe.succession.as_ref()))
+    }
+
+    /// The scheme that accepts any 128 bits, and writes them as a UUID.
+    #[must_use]
+    pub fn any_uuid() -> Self {
+        Self::new(const { &idgen::Scheme::of::<AnyUuid>() }, None)
     }
 
     /// The names of the built-in schemes, except those whose ids need data, such as a shard. Programs
@@ -71,8 +63,9 @@ impl Scheme {
         schemes.filter(|scheme| scheme.refuse_data().is_ok()).map(|scheme| scheme.name.as_str())
     }
 
-    pub(crate) const fn new(scheme: idgen::Scheme, succession: Option<Succession>) -> Self {
-        Self { scheme, succession }
+    #[inline]
+    pub(crate) fn new(scheme: &'static idgen::Scheme, succession: Option<&Succession>) -> Self {
+        Self { scheme, succession: succession.map(|both| Arc::new(*both)) }
     }
 
     /// The name.
@@ -83,6 +76,7 @@ impl Scheme {
 
     /// The width of the ids: 64 or 128.
     #[must_use]
+    #[inline]
     pub const fn bits(&self) -> u8 {
         self.scheme.layout.width()
     }
@@ -111,30 +105,58 @@ impl Scheme {
     /// If the text is not an id of the scheme.
     #[inline]
     pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
-        self.read(text, form).map_err(|error| self.parse_error(text, error))
+        match self.try_parse(text.as_bytes(), form) {
+            Some(id) => Ok(id),
+            None => self.parse_or_explain(text, form),
+        }
     }
 
-    /// Returns whether a string is an id in the default encoding. It builds no error message.
+    /// Like [`parse`](Self::parse), for any bytes. It builds no error message.
     #[must_use]
-    #[inline]
-    pub fn is_text_valid(&self, text: &str) -> bool {
-        self.read(text, None).is_ok()
+    #[inline(always)]
+    pub fn try_parse(&self, text: &[u8], form: Option<Form>) -> Option<u128> {
+        match self.succession {
+            None => self.scheme.try_parse_as(text, form.unwrap_or(self.scheme.text)),
+            Some(_) => self.try_parse_after_change(text, form),
+        }
     }
 
     /// Returns whether a number is an id of the scheme. It builds no error message.
     #[must_use]
     #[inline]
     pub fn is_valid(&self, id: u128) -> bool {
-        let is_in_range = |both: &Succession| both.scheme_of(id).is_some();
-        self.scheme.layout.check(id).is_ok() || self.succession.as_ref().is_some_and(is_in_range)
+        self.try_find(id, Self::find_scheme_of).is_some()
     }
 
     /// Formats an id in this encoding, or in the default one.
     ///
     /// # Errors
     /// If the number is not an id of the scheme.
+    #[inline]
     pub fn format(&self, id: u128, form: Option<Form>) -> Result<TextBuf, Error> {
-        self.with_scheme_of(id, |scheme| scheme.format_as(id, form.unwrap_or(scheme.text)))
+        let scheme = self.scheme_of(id)?;
+        Ok(scheme.format_as(id, form.unwrap_or(scheme.text)))
+    }
+
+    /// Like [`format`](Self::format), but builds no error message, and passes the text to `write`.
+    /// An `Option` would hold the text at an odd address, where copying it stalls the CPU.
+    #[inline(always)]
+    pub fn try_format<R>(
+        &self,
+        id: u128,
+        form: Option<Form>,
+        write: impl FnOnce(TextBuf) -> R,
+    ) -> Option<R> {
+        let scheme = self.try_find(id, Self::find_scheme_of)?;
+        Some(write(scheme.format_as(id, form.unwrap_or(scheme.text))))
+    }
+
+    /// Formats an id that this scheme has parsed or generated, in the default encoding.
+    #[must_use]
+    #[inline]
+    pub fn text(&self, id: u128) -> TextBuf {
+        let scheme = self.try_find(id, Self::find_scheme_of).unwrap_or(self.scheme);
+        scheme.format_as(id, scheme.text)
     }
 
     /// Returns the time at which an id's tick began, in nanoseconds since 1970.
@@ -143,33 +165,26 @@ impl Scheme {
     /// If the number is not an id of the scheme or its predecessor, or the scheme keeps no time.
     #[inline]
     pub fn time(&self, id: u128) -> Result<i128, Error> {
-        let time = self.decode(id, |scheme| {
-            // `idgen::Scheme::time` is not inlined, and would decode the other fields too.
-            scheme.timebase.map(|base| base.time_of(scheme.layout.unpack(id).tick))
-        })?;
+        match self.issuer_of(id)?.time(id) {
+            Some(time) => Ok(time.as_nanos()),
+            None => Err(self.has_no_time()),
+        }
+    }
 
-        time.map(UnixTime::as_nanos)
-            .ok_or_else(|| Error::invalid(format_args!("an id of {} has no time", self.name())))
+    /// Like [`time`](Self::time). It builds no error message, and its result stays in registers.
+    #[must_use]
+    #[inline(always)]
+    pub fn try_time(&self, id: u128) -> Option<i128> {
+        self.try_find(id, Self::find_issuer_of)?.time(id).map(UnixTime::as_nanos)
     }
 
     /// Decodes an id into its fields.
     ///
     /// # Errors
     /// If the number is not an id of the scheme, or of the one that it has replaced.
+    #[inline]
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
-        let scheme = self.decode(id, |scheme| *scheme)?;
-
-        let layout = &scheme.layout;
-        let parts = layout.unpack(id);
-        let fields = scheme.fields(id).filter(|(field, _)| field.kind() != Kind::Unused);
-        Ok(Inspection {
-            scheme: scheme.name.to_string(),
-            text: scheme.format(id).to_string(),
-            time: scheme.time(id).map(UnixTime::as_nanos),
-            node: (layout.node_bits() > 0).then_some(parts.node),
-            sequence: (layout.sequence_bits() > 0).then_some(parts.sequence),
-            fields: fields.map(|(field, value)| (field.name().to_string(), value)).collect(),
-        })
+        Ok(Inspection::new(self.issuer_of(id)?, id))
     }
 
     /// Returns the smallest and the largest id with `from <= time < to`, or `None` if there is
@@ -182,7 +197,7 @@ impl Scheme {
         let to = UnixTime::from_nanos(to);
         let between =
             |scheme: &idgen::Scheme| scheme.words_between(from, to).map_err(Error::invalid);
-        let Some(both) = self.succession else { return between(&self.scheme) };
+        let Some(both) = &self.succession else { return between(self.scheme) };
 
         // After a layout change, search each scheme within its own range of ids.
         let mut found = Vec::new();
@@ -208,10 +223,8 @@ impl Scheme {
     /// If the number is not an id of the scheme.
     #[inline]
     pub fn to_bytes(&self, id: u128) -> Result<IdBytes, Error> {
-        self.with_scheme_of(id, |_| IdBytes {
-            bytes: id.to_be_bytes(),
-            start: 16 - self.bits() / 8,
-        })
+        self.scheme_of(id)?;
+        Ok(IdBytes { bytes: id.to_be_bytes(), start: 16 - self.bits() / 8 })
     }
 
     /// Reads the result of [`to_bytes`](Self::to_bytes).
@@ -220,20 +233,29 @@ impl Scheme {
     /// If the bytes are not an id of the scheme.
     #[inline]
     pub fn read_bytes(&self, bytes: &[u8]) -> Result<u128, Error> {
-        let id = match self.bits() {
-            64 => bytes.try_into().map(u64::from_be_bytes).map(u128::from),
-            _ => bytes.try_into().map(u128::from_be_bytes),
+        self.check_byte_count(bytes.len())?;
+        let id = match bytes.try_into() {
+            Ok(narrow) => u64::from_be_bytes(narrow).into(),
+            Err(_) => u128::from_be_bytes(bytes.try_into().unwrap_or_default()),
         };
-        let id = id.map_err(|_| {
-            Error::invalid(format_args!(
-                "expected {} bytes for an id of {}, found {}",
-                self.bits() / 8,
-                self.name(),
-                bytes.len()
-            ))
-        })?;
+        self.checked(id)
+    }
 
-        self.with_scheme_of(id, |_| id)
+    /// Checks the number of bytes, before a package copies them for [`read_bytes`](Self::read_bytes).
+    ///
+    /// # Errors
+    /// If an id of the scheme has another number of bytes.
+    #[inline]
+    pub fn check_byte_count(&self, count: usize) -> Result<(), Error> {
+        let expected = self.bits() / 8;
+        if count == usize::from(expected) {
+            return Ok(());
+        }
+
+        Err(Error::invalid(format_args!(
+            "expected {expected} bytes for an id of {}, found {count}",
+            self.name()
+        )))
     }
 
     /// An id with this time, whose other bits are random. Ids of one tick have no order.
@@ -258,59 +280,60 @@ impl Scheme {
         Ok(idgen::instagram::hash_of_key(key) & field.max())
     }
 
-    /// Checks an id, and passes the scheme that decodes it to `call`.
+    /// Returns the number if it is an id of the scheme.
     #[inline]
-    pub(crate) fn with_scheme_of<R>(
-        &self,
-        id: u128,
-        call: impl FnOnce(&idgen::Scheme) -> R,
-    ) -> Result<R, Error> {
-        // Copying a scheme takes longer than formatting an id, so the usual case borrows it.
-        let of_range;
-        let scheme = match &self.succession {
-            Some(both) => {
-                of_range = both.scheme_of(id).unwrap_or(self.scheme);
-                &of_range
-            }
-            None => &self.scheme,
-        };
-
-        scheme.layout.check(id).map_err(Error::invalid)?;
-        Ok(call(scheme))
+    pub(crate) fn checked(&self, id: u128) -> Result<u128, Error> {
+        self.scheme_of(id).map(|_| id)
     }
 
-    #[inline]
-    fn read(&self, text: &str, form: Option<Form>) -> Result<u128, ParseIdError> {
-        // After a layout change, each scheme owns a range of ids.
-        if let Some(id) = self.succession.as_ref().and_then(|both| both.parse_in_range(text, form))
-        {
-            return Ok(id);
-        }
+    /// Checks an id, and returns the scheme that formats it.
+    #[inline(always)]
+    pub(crate) fn scheme_of(&self, id: u128) -> Result<&'static idgen::Scheme, Error> {
+        if self.is_only_scheme_of(id) { Ok(self.scheme) } else { self.find_scheme_of(id) }
+    }
 
-        self.scheme.parse_as(text, form.unwrap_or(self.scheme.text))
+    /// Like [`scheme_of`](Self::scheme_of), for a call that reads the id's fields. Those would be
+    /// wrong for an id of a scheme that came before the predecessor, so it is refused.
+    #[inline(always)]
+    fn issuer_of(&self, id: u128) -> Result<&'static idgen::Scheme, Error> {
+        if self.is_only_scheme_of(id) { Ok(self.scheme) } else { self.find_issuer_of(id) }
+    }
+
+    /// Like [`scheme_of`](Self::scheme_of) or [`issuer_of`](Self::issuer_of), without an error.
+    #[inline(always)]
+    fn try_find(&self, id: u128, find: Find) -> Option<&'static idgen::Scheme> {
+        if self.is_only_scheme_of(id) { Some(self.scheme) } else { self.find_quietly(id, find) }
     }
 
     #[cold]
-    fn parse_error(&self, text: &str, error: ParseIdError) -> Error {
-        // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
-        if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
-            Error::invalid(format_args!("{error}, but the string looks like a UUID"))
-                .advising(Advice::ParseUuid)
-        } else {
-            Error::invalid(error)
-        }
+    #[inline(never)]
+    fn find_quietly(&self, id: u128, find: Find) -> Option<&'static idgen::Scheme> {
+        self.succession.as_ref()?;
+        find(self, id).ok()
     }
 
-    /// Like [`with_scheme_of`](Self::with_scheme_of), for a call that reads the id's fields. Those
-    /// would be wrong for an id of a scheme that came before the predecessor, so it is refused.
-    #[inline]
-    fn decode<R>(&self, id: u128, call: impl FnOnce(&idgen::Scheme) -> R) -> Result<R, Error> {
-        let Some(both) = &self.succession else { return self.with_scheme_of(id, call) };
+    /// Returns whether this is the usual case: the id is valid, and the layout has never changed.
+    #[inline(always)]
+    fn is_only_scheme_of(&self, id: u128) -> bool {
+        self.succession.is_none() && self.scheme.layout.fits(id)
+    }
 
-        match both.issuer_of(id) {
-            Issuer::Predecessor(scheme) | Issuer::Successor(scheme) => Ok(call(&scheme)),
-            Issuer::Unknown => self.with_scheme_of(id, call),
-            Issuer::PossiblyEarlier(since) => {
+    #[cold]
+    fn find_scheme_of(&self, id: u128) -> Result<&'static idgen::Scheme, Error> {
+        // After a layout change, each scheme owns a range of ids.
+        let owner = self.succession.as_ref().and_then(|both| both.scheme_of(id));
+        let scheme = owner.map_or(self.scheme, |owner| self.kept(&owner));
+
+        scheme.layout.check(id).map_err(Error::invalid)?;
+        Ok(scheme)
+    }
+
+    #[cold]
+    fn find_issuer_of(&self, id: u128) -> Result<&'static idgen::Scheme, Error> {
+        match self.succession.as_ref().map(|both| both.issuer_of(id)) {
+            Some(Issuer::Predecessor(scheme) | Issuer::Successor(scheme)) => Ok(self.kept(&scheme)),
+            None | Some(Issuer::Unknown) => self.find_scheme_of(id),
+            Some(Issuer::PossiblyEarlier(since)) => {
                 self.scheme.layout.check(id).map_err(Error::invalid)?;
                 Err(Error::invalid(format_args!(
                     "{id} is not an id of {} from {since} onwards; to inspect an older id, use the \
@@ -320,6 +343,42 @@ impl Scheme {
             }
         }
     }
+
+    /// Returns a copy of a scheme that is never freed. Only a predecessor needs the lock of `interned`.
+    fn kept(&self, scheme: &idgen::Scheme) -> &'static idgen::Scheme {
+        if scheme == self.scheme { self.scheme } else { interned(scheme) }
+    }
+
+    #[cold]
+    fn try_parse_after_change(&self, text: &[u8], form: Option<Form>) -> Option<u128> {
+        self.read(str::from_utf8(text).ok()?, form).ok()
+    }
+
+    fn read(&self, text: &str, form: Option<Form>) -> Result<u128, ParseIdError> {
+        match self.succession.as_ref().and_then(|both| both.parse_in_range(text, form)) {
+            Some(id) => Ok(id),
+            None => self.scheme.parse_as(text, form.unwrap_or(self.scheme.text)),
+        }
+    }
+
+    #[cold]
+    fn parse_or_explain(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
+        self.read(text, form).map_err(|error| {
+            // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
+            if self.bits() == 128 && self.scheme.try_parse_as(text.as_bytes(), Form::Uuid).is_some()
+            {
+                Error::invalid(format_args!("{error}, but the string looks like a UUID"))
+                    .advising(Advice::ParseUuid)
+            } else {
+                Error::invalid(error)
+            }
+        })
+    }
+
+    #[cold]
+    fn has_no_time(&self) -> Error {
+        Error::invalid(format_args!("an id of {} has no time", self.name()))
+    }
 }
 
 /// The text form with this name: `decimal`, `hex`, `base32`, `base58`, `base62` or `uuid`.
@@ -328,21 +387,4 @@ impl Scheme {
 /// If there is no such form.
 pub fn form(name: &str) -> Result<Form, Error> {
     name.parse().map_err(Error::invalid)
-}
-
-/// The UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). The namespace is `dns`, `url`,
-/// `oid`, `x500`, or the text of a UUID.
-///
-/// # Errors
-/// If the version or the namespace is another one.
-pub fn uuid_of_name(version: u32, namespace: &str, name: &[u8]) -> Result<u128, Error> {
-    let namespace: Namespace = namespace.parse().map_err(Error::invalid)?;
-    match version {
-        3 => Ok(UuidV3::of_name(namespace, name).into()),
-        5 => Ok(UuidV5::of_name(namespace, name).into()),
-        8 => Ok(UuidV8::of_name(namespace, name).into()),
-        _ => Err(Error::invalid(format_args!(
-            "UUID version {version} is not name-based; use version 3, 5 or 8"
-        ))),
-    }
 }

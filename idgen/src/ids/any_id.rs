@@ -159,7 +159,8 @@ impl serde::Serialize for AnyId {
 
 /// Returns a copy of the scheme that is never freed, so that an id can refer to it and still be
 /// `Copy`. The process keeps one copy of each scheme.
-pub(super) fn interned(scheme: &Scheme) -> &'static Scheme {
+#[must_use]
+pub fn interned(scheme: &Scheme) -> &'static Scheme {
     static SCHEMES: PerProcess<Mutex<Vec<&'static Scheme>>> = PerProcess::new();
     let mut schemes = SCHEMES.here().lock().ignore_poison();
 

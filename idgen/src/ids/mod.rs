@@ -30,7 +30,7 @@ mod typed;
 mod unmeasured;
 
 pub use any::AnyIds;
-pub use any_id::AnyId;
+pub use any_id::{AnyId, interned};
 pub use builder::IdsBuilder;
 #[cfg(all(feature = "dual", feature = "metrics"))]
 pub use dual::measure_dual;

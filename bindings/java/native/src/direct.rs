@@ -9,20 +9,20 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen_binding::Ids;
+use idgen_binding::{Ids, TextBuf};
 use jni::objects::{JClass, JLongArray};
 use jni::sys::{jint, jlong};
 use jni::{EnvUnowned, jni_mangle};
 
 use crate::call::{halves, longs, run, whole};
 use crate::handle::Address;
-use crate::scheme::{form_at, unix_nanos};
+use crate::scheme::{InspectedNumbers, form_at, inspected_numbers, unix_nanos};
 
 /// A Java array for an id's text, which has at most 39 bytes.
 type Text = [u8; 40];
 
-/// A Java array for a prefixed id, which has at most 90 bytes.
-type PrefixedText = [u8; 90];
+/// A Java array for a prefixed or a public id, which has at most 97 bytes.
+type LongText = [u8; 97];
 
 /// Returns the addresses of the functions below, in their order.
 #[jni_mangle("idgen.Native")]
@@ -39,6 +39,11 @@ pub fn direct_functions<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> J
         time_of as *const (),
         time_of_uuid as *const (),
         at as *const (),
+        inspect as *const (),
+        between as *const (),
+        uuid_of_name as *const (),
+        encode as *const (),
+        decode as *const (),
     ];
     run(env, |env| longs(env, &functions.map(|function| function as jlong)))
 }
@@ -53,7 +58,7 @@ extern "C" fn next_halves(ids: Address, out: &mut [jlong; 2]) -> bool {
 }
 
 extern "C" fn next_text(ids: Address, out: &mut Text) -> jint {
-    next(ids, |ids, id| write_text(ids.text(id).as_bytes(), out))
+    next(ids, |ids, id| write_id_text(ids.text(id), out))
 }
 
 /// # Safety
@@ -67,8 +72,8 @@ unsafe extern "C" fn parse(
 ) -> bool {
     attempt(|| {
         // SAFETY: the caller guarantees the length.
-        let text = unsafe { borrow_text(text, length) }?;
-        let id = of.if_scheme_is_ready(|scheme| scheme.parse(text, form_at(form)).ok())?;
+        let text = unsafe { borrow_bytes(text, length) }?;
+        let id = of.if_scheme_is_ready(|scheme| scheme.try_parse(text, form_at(form)))?;
         Some(write_halves(id, out))
     })
 }
@@ -77,7 +82,7 @@ extern "C" fn format(of: Address, high: jlong, low: jlong, form: jint, out: &mut
     let id = whole(high, low);
     attempt(|| {
         of.if_scheme_is_ready(|scheme| {
-            Some(write_text(scheme.format(id, form_at(form)).ok()?.as_bytes(), out))
+            scheme.try_format(id, form_at(form), |text| write_id_text(text, out))
         })
     })
 }
@@ -116,7 +121,7 @@ unsafe extern "C" fn format_prefixed(
     length: jint,
     high: jlong,
     low: jlong,
-    out: &mut PrefixedText,
+    out: &mut LongText,
 ) -> jint {
     attempt(|| {
         // SAFETY: the caller guarantees the length.
@@ -128,12 +133,12 @@ unsafe extern "C" fn format_prefixed(
 }
 
 extern "C" fn is_valid(of: Address, high: jlong, low: jlong) -> bool {
-    attempt(|| of.if_scheme_is_ready(|scheme| Some(scheme.to_bytes(whole(high, low)).is_ok())))
+    attempt(|| of.if_scheme_is_ready(|scheme| Some(scheme.is_valid(whole(high, low)))))
 }
 
 /// Returns nanoseconds since 1970. They fit from the year 1678 to 2261.
 extern "C" fn time_of(of: Address, high: jlong, low: jlong) -> jlong {
-    attempt(|| of.if_scheme_is_ready(|scheme| scheme.time(whole(high, low)).ok()?.try_into().ok()))
+    attempt(|| of.if_scheme_is_ready(|scheme| scheme.try_time(whole(high, low))?.try_into().ok()))
 }
 
 /// Returns nanoseconds since 1970, like [`time_of`].
@@ -148,12 +153,86 @@ extern "C" fn at(of: Address, seconds: jlong, nanos: jint, out: &mut [jlong; 2])
     })
 }
 
+extern "C" fn inspect(of: Address, high: jlong, low: jlong, out: &mut InspectedNumbers) -> bool {
+    attempt(|| {
+        let found = of.if_scheme_is_ready(|scheme| scheme.inspect(whole(high, low)).ok())?;
+        *out = inspected_numbers(&found)?;
+        Some(true)
+    })
+}
+
+/// Writes the halves of the first and the last id. An empty range counts as a failure.
+extern "C" fn between(
+    of: Address,
+    from_seconds: jlong,
+    from_nanos: jint,
+    to_seconds: jlong,
+    to_nanos: jint,
+    out: &mut [[jlong; 2]; 2],
+) -> bool {
+    let from = unix_nanos(from_seconds, from_nanos);
+    let to = unix_nanos(to_seconds, to_nanos);
+    attempt(|| {
+        let range = of.if_scheme_is_ready(|scheme| scheme.between(from, to).ok()?)?;
+        *out = [halves(*range.start()), halves(*range.end())];
+        Some(true)
+    })
+}
+
+/// # Safety
+/// `namespace` and `name` must point to that many bytes.
+unsafe extern "C" fn uuid_of_name(
+    version: jint,
+    namespace: *const u8,
+    namespace_length: jint,
+    name: *const u8,
+    name_length: jint,
+    out: &mut [jlong; 2],
+) -> bool {
+    attempt(|| {
+        // SAFETY: the caller guarantees the length.
+        let namespace = unsafe { borrow_text(namespace, namespace_length) }?;
+        // SAFETY: the caller guarantees the length.
+        let name = unsafe { borrow_bytes(name, name_length) }?;
+
+        let uuid = idgen_binding::uuid_of_name(version.cast_unsigned(), namespace, name).ok()?;
+        Some(write_halves(uuid, out))
+    })
+}
+
+extern "C" fn encode(ids: Address, high: jlong, low: jlong, out: &mut LongText) -> jint {
+    attempt(|| Some(write_text(ids.public().ok()?.encode(whole(high, low)).ok()?.as_bytes(), out)))
+}
+
+/// # Safety
+/// `text` must point to `length` bytes.
+unsafe extern "C" fn decode(
+    ids: Address,
+    text: *const u8,
+    length: jint,
+    out: &mut [jlong; 2],
+) -> bool {
+    attempt(|| {
+        // SAFETY: the caller guarantees the length.
+        let text = unsafe { borrow_text(text, length) }?;
+        Some(write_halves(ids.public().ok()?.decode(text).ok()?, out))
+    })
+}
+
 /// # Safety
 /// `bytes` must point to `length` bytes, which stay unchanged while the result is in use.
 #[inline(always)]
-unsafe fn borrow_text<'a>(bytes: *const u8, length: jint) -> Option<&'a str> {
+unsafe fn borrow_bytes<'a>(bytes: *const u8, length: jint) -> Option<&'a [u8]> {
     // SAFETY: the caller guarantees the length.
-    str::from_utf8(unsafe { std::slice::from_raw_parts(bytes, length.try_into().ok()?) }).ok()
+    Some(unsafe { std::slice::from_raw_parts(bytes, length.try_into().ok()?) })
+}
+
+/// # Safety
+/// As for [`borrow_bytes`].
+#[inline(always)]
+unsafe fn borrow_text<'a>(bytes: *const u8, length: jint) -> Option<&'a str> {
+    // SAFETY: this function has the same contract.
+    str::from_utf8(unsafe { borrow_bytes(bytes, length) }?).ok()
 }
 
 /// Generates an id and converts it, if the handle is busy and has one available.
@@ -173,9 +252,16 @@ fn write_halves(id: u128, out: &mut [jlong; 2]) -> bool {
     true
 }
 
-/// Writes the text, and returns its length.
+/// Writes an id's text, and returns its length.
 #[inline(always)]
-fn write_text<const SIZE: usize>(bytes: &[u8], out: &mut [u8; SIZE]) -> jint {
+fn write_id_text(text: TextBuf, out: &mut Text) -> jint {
+    *out = text.to_padded();
+    text.as_bytes().len().try_into().unwrap_or_default()
+}
+
+/// Writes a prefixed or a public id, and returns its length.
+#[inline(always)]
+fn write_text(bytes: &[u8], out: &mut LongText) -> jint {
     out[..bytes.len()].copy_from_slice(bytes);
     bytes.len().try_into().unwrap_or_default()
 }

@@ -11,7 +11,7 @@ use crate::slot::Slot;
 pub(crate) enum Handle {
     Ids(Slot<Ids>),
     Public(Box<PublicIds>),
-    Scheme(Box<Scheme>),
+    Scheme(Scheme),
     Sequence(Slot<SequenceHandle>),
 }
 
@@ -85,23 +85,28 @@ impl Address {
 
     pub(crate) fn scheme(&self) -> Result<Scheme, Error> {
         match self.handle() {
-            Handle::Scheme(scheme) => Ok(**scheme),
-            Handle::Public(ids) => Ok(ids.scheme),
+            Handle::Scheme(scheme) => Ok(scheme.clone()),
+            Handle::Public(ids) => Ok(ids.scheme.clone()),
             _ => Ok(self.ids()?.get()?.scheme()),
         }
     }
 
     /// Runs a call on the scheme, unless that needs a lock.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn if_scheme_is_ready<R>(
         &self,
         call: impl FnOnce(&Scheme) -> Option<R>,
     ) -> Option<R> {
-        match self.handle() {
-            Handle::Scheme(scheme) => call(scheme),
-            Handle::Public(ids) => call(&ids.scheme),
-            _ => self.if_busy_ids(|ids| call(&ids.scheme())),
-        }
+        let of_ids;
+        let scheme = match self.handle() {
+            Handle::Scheme(scheme) => scheme,
+            Handle::Public(ids) => &ids.scheme,
+            _ => {
+                of_ids = self.if_busy_ids(|ids| Some(ids.scheme()))?;
+                &of_ids
+            }
+        };
+        call(scheme)
     }
 
     #[inline(always)]

@@ -1,6 +1,6 @@
 //! The methods behind the classes `Scheme`, `PublicIds` and `Uuids`.
 
-use idgen_binding::{Error, Form, PublicIds, Scheme};
+use idgen_binding::{Error, Form, Inspection, Language, PublicIds, Scheme, seconds_and_nanos};
 use jni::objects::{JByteArray, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
@@ -10,13 +10,16 @@ use crate::handle::{Address, Handle};
 
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
+/// The index of the first field in [`InspectedNumbers`].
+const FIRST_FIELD: usize = 6;
+
 /// The constants of the enum `Form`, in its order.
 const FORMS: [Form; 6] =
     [Form::Decimal, Form::Hex, Form::Base32, Form::Base58, Form::Base62, Form::Uuid];
 
 #[jni_mangle("idgen.Native")]
 pub fn find_scheme(env: EnvUnowned<'_>, _: JClass<'_>, scheme: JString<'_>) -> Address {
-    run(env, |env| Ok(Address::of(Handle::Scheme(Scheme::find(&text(env, &scheme)?)?.into()))))
+    run(env, |env| Ok(Address::of(Handle::Scheme(Scheme::find(&text(env, &scheme)?)?))))
 }
 
 #[jni_mangle("idgen.Native")]
@@ -34,6 +37,8 @@ pub fn bits(env: EnvUnowned<'_>, _: JClass<'_>, of: Address) -> jint {
     run(env, |_| Ok(of.scheme()?.bits().into()))
 }
 
+/// Writes the id's halves and returns null, or else returns why the string is invalid. Java throws
+/// that exception itself in a third of the time.
 #[jni_mangle("idgen.Native")]
 pub fn parse<'local>(
     env: EnvUnowned<'local>,
@@ -41,10 +46,11 @@ pub fn parse<'local>(
     of: Address,
     id: JString<'local>,
     form: jint,
-) -> JLongArray<'local> {
-    run(env, |env| {
-        let id = of.scheme()?.parse(&text(env, &id)?, form_at(form))?;
-        longs(env, &halves(id))
+    out: JLongArray<'local>,
+) -> JString<'local> {
+    run(env, |env| match of.scheme()?.parse(&text(env, &id)?, form_at(form)) {
+        Ok(id) => Ok(out.set_region(env, 0, &halves(id)).map(|()| JString::null())?),
+        Err(error) => Ok(env.new_string(error.message_in(Language::Java))?),
     })
 }
 
@@ -134,8 +140,7 @@ pub fn at<'local>(
     run(env, |env| longs(env, &halves(of.scheme()?.at(unix_nanos(seconds, nanos))?)))
 }
 
-/// Returns the scheme, the text, the time in nanoseconds, the node id and the sequence, and then
-/// the name and the value of each field.
+/// Writes an id's [numbers](inspected_numbers), and returns the names of its scheme and its fields.
 #[jni_mangle("idgen.Native")]
 pub fn inspect<'local>(
     env: EnvUnowned<'local>,
@@ -143,17 +148,16 @@ pub fn inspect<'local>(
     of: Address,
     high: jlong,
     low: jlong,
+    numbers: JLongArray<'local>,
 ) -> Strings<'local> {
     run(env, |env| {
         let found = of.scheme()?.inspect(whole(high, low))?;
-        let mut parts = vec![Some(found.scheme), Some(found.text)];
-        parts.push(found.time.map(|nanos| nanos.to_string()));
-        parts
-            .extend([found.node, found.sequence].map(|part| part.map(|number| number.to_string())));
-        for (name, value) in found.fields {
-            parts.extend([Some(name), Some(value.to_string())]);
-        }
-        strings(env, parts)
+        let values = inspected_numbers(&found).ok_or_else(too_late)?;
+        numbers.set_region(env, 0, &values)?;
+
+        let mut names = vec![Some(found.scheme_name().to_owned())];
+        names.extend(found.names().map(|name| Some(name.to_string())));
+        strings(env, names)
     })
 }
 
@@ -238,6 +242,35 @@ pub fn decode<'local>(
     })
 }
 
+/// The array that `Inspection.of` reads.
+pub(crate) type InspectedNumbers = [jlong; FIRST_FIELD + Inspection::MAX_FIELDS];
+
+/// Returns the scheme's key; which of the time, the node id and the sequence the id has, as the
+/// lowest three bits; the seconds and the nanoseconds; the node id; the sequence; and each field's
+/// value. Returns `None` if the time does not fit.
+#[inline]
+pub(crate) fn inspected_numbers(found: &Inspection) -> Option<InspectedNumbers> {
+    let (seconds, nanos) = seconds_and_nanos(found.time().unwrap_or(0))?;
+    let present = jlong::from(found.time().is_some())
+        | jlong::from(found.node().is_some()) << 1
+        | jlong::from(found.sequence().is_some()) << 2;
+
+    let mut numbers: InspectedNumbers = [0; _];
+    let (first, fields) = numbers.split_at_mut(FIRST_FIELD);
+    first.copy_from_slice(&[
+        found.scheme_key() as jlong,
+        present,
+        seconds,
+        nanos.into(),
+        found.node().unwrap_or(0).cast_signed(),
+        found.sequence().unwrap_or(0).cast_signed(),
+    ]);
+    for (out, value) in fields.iter_mut().zip(found.values()) {
+        *out = value.cast_signed();
+    }
+    Some(numbers)
+}
+
 /// Converts the two parts of an `Instant` to nanoseconds since 1970.
 pub(crate) fn unix_nanos(seconds: jlong, nanos: jint) -> i128 {
     i128::from(seconds) * NANOS_PER_SECOND + i128::from(nanos)
@@ -245,9 +278,12 @@ pub(crate) fn unix_nanos(seconds: jlong, nanos: jint) -> i128 {
 
 /// Converts nanoseconds since 1970 to the two arguments of `Instant.ofEpochSecond`.
 fn instant<'local>(env: &mut Env<'local>, time: i128) -> Result<JLongArray<'local>, Failure> {
-    let seconds = jlong::try_from(time / NANOS_PER_SECOND).map_err(Error::invalid)?;
-    let nanos = jlong::try_from(time % NANOS_PER_SECOND).map_err(Error::invalid)?;
-    longs(env, &[seconds, nanos])
+    let (seconds, nanos) = seconds_and_nanos(time).ok_or_else(too_late)?;
+    longs(env, &[seconds, nanos.into()])
+}
+
+fn too_late() -> Error {
+    Error::invalid("the id's time is too large for an Instant")
 }
 
 /// Returns the form with this ordinal. A negative one means the scheme's default.

@@ -12,6 +12,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandle;
 import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 
 /**
  * The calls for one id that need neither a wait nor an exception. They use the foreign function API, which is faster
@@ -19,7 +20,9 @@ import java.nio.charset.StandardCharsets;
  */
 final class Direct {
     private static final int TEXT_BYTES = 40;
-    private static final int PREFIXED_BYTES = 90;
+    private static final int LONG_TEXT_BYTES = 97;
+    /** The garbage collector must wait while a name is hashed. */
+    private static final int LONGEST_NAME = 4_096;
     /** Linking takes about 0.4 s of CPU time, so it begins only after this many calls, and no caller waits for it. */
     private static final int CALLS_TO_LINK = 10_000;
 
@@ -140,7 +143,7 @@ final class Direct {
         }
 
         byte[] bytes = bytes(prefix);
-        byte[] text = new byte[PREFIXED_BYTES];
+        byte[] text = new byte[LONG_TEXT_BYTES];
         try {
             int length = (int) Linked.FORMAT_PREFIXED.invokeExact(
                 scheme.address, MemorySegment.ofArray(bytes), bytes.length, high, low, MemorySegment.ofArray(text));
@@ -210,6 +213,87 @@ final class Direct {
         }
     }
 
+    static boolean inspect(Handle scheme, long high, long low, long[] numbers) {
+        if (!isReady()) {
+            return false;
+        }
+
+        try {
+            return (boolean) Linked.INSPECT.invokeExact(scheme.address, high, low, MemorySegment.ofArray(numbers));
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    /** Returns the halves of the first and the last id. */
+    static long[] between(Handle scheme, Instant from, Instant to) {
+        if (!isReady()) {
+            return null;
+        }
+
+        long[] ends = new long[4];
+        try {
+            boolean isFound = (boolean) Linked.BETWEEN.invokeExact(scheme.address,
+                from.getEpochSecond(), from.getNano(), to.getEpochSecond(), to.getNano(), MemorySegment.ofArray(ends));
+            return isFound ? ends : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    static long[] uuidOfName(int version, String namespace, byte[] name) {
+        if (name.length > LONGEST_NAME || !isReady()) {
+            return null;
+        }
+
+        byte[] space = bytes(namespace);
+        long[] id = new long[2];
+        try {
+            boolean isMade = (boolean) Linked.UUID_OF_NAME.invokeExact(version, MemorySegment.ofArray(space),
+                space.length, MemorySegment.ofArray(name), name.length, MemorySegment.ofArray(id));
+            return isMade ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        }
+    }
+
+    static String encode(Handle ids, long high, long low) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] text = new byte[LONG_TEXT_BYTES];
+        try {
+            return string(text, (int) Linked.ENCODE.invokeExact(ids.address, high, low, MemorySegment.ofArray(text)));
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(ids);
+        }
+    }
+
+    static long[] decode(Handle ids, String text) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] bytes = bytes(text);
+        long[] id = new long[2];
+        try {
+            boolean isDecoded = (boolean) Linked.DECODE.invokeExact(
+                ids.address, MemorySegment.ofArray(bytes), bytes.length, MemorySegment.ofArray(id));
+            return isDecoded ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(ids);
+        }
+    }
+
     private static boolean isReady() {
         if (isLinked) {
             return true;
@@ -253,6 +337,13 @@ final class Direct {
         static final MethodHandle TIME_OF = function(8, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG);
         static final MethodHandle TIME_OF_UUID = function(9, JAVA_LONG, JAVA_LONG, JAVA_LONG);
         static final MethodHandle AT = function(10, JAVA_BOOLEAN, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS);
+        static final MethodHandle INSPECT = function(11, JAVA_BOOLEAN, JAVA_LONG, JAVA_LONG, JAVA_LONG, ADDRESS);
+        static final MethodHandle BETWEEN =
+            function(12, JAVA_BOOLEAN, JAVA_LONG, JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_INT, ADDRESS);
+        static final MethodHandle UUID_OF_NAME =
+            function(13, JAVA_BOOLEAN, JAVA_INT, ADDRESS, JAVA_INT, ADDRESS, JAVA_INT, ADDRESS);
+        static final MethodHandle ENCODE = function(14, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, ADDRESS);
+        static final MethodHandle DECODE = function(15, JAVA_BOOLEAN, JAVA_LONG, ADDRESS, JAVA_INT, ADDRESS);
 
         @SuppressWarnings("restricted")
         private static MethodHandle function(int index, MemoryLayout result, MemoryLayout... parameters) {

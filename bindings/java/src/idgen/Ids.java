@@ -89,7 +89,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
             return id;
         }
 
-        id = handle.call(Native::tryLong);
+        id = Native.tryLong(handle.address);
+        Reference.reachabilityFence(handle);
         return id != Native.NONE ? id : awaitId()[1];
     }
 
@@ -287,12 +288,14 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     }
 
     private long[] nextHalves() {
-        long[] id = handle.call(Native::tryHalves);
+        long[] id = Native.tryHalves(handle.address);
+        Reference.reachabilityFence(handle);
         return id != null ? id : awaitId();
     }
 
     private String nextText() {
-        String id = handle.call(Native::tryText);
+        String id = Native.tryText(handle.address);
+        Reference.reachabilityFence(handle);
         return id != null ? id : scheme.write(awaitId(), Scheme.DEFAULT_FORM);
     }
 

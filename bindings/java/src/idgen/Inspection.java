@@ -1,6 +1,5 @@
 package idgen;
 
-import java.math.BigInteger;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -26,28 +25,40 @@ public record Inspection(
     OptionalLong sequence,
     Map<String, Long> fields
 ) {
-    private static final int FIRST_FIELD = 5;
+    // The array of numbers that the native library writes. `inspected_numbers` in scheme.rs describes it.
+    static final int KEY = 0;
+    static final int NUMBERS = 18;
+    private static final int PRESENT = 1;
+    private static final int SECONDS = 2;
+    private static final int NANOS = 3;
+    private static final int NODE = 4;
+    private static final int SEQUENCE = 5;
+    private static final int FIRST_FIELD = 6;
 
-    static Inspection of(String[] parts) {
+    // The bits of the number PRESENT.
+    private static final int HAS_TIME = 1;
+    private static final int HAS_NODE = 2;
+    private static final int HAS_SEQUENCE = 4;
+
+    /** The first name is that of the scheme. */
+    static Inspection of(String[] names, String text, long[] numbers) {
         var fields = new LinkedHashMap<String, Long>();
-        for (int at = FIRST_FIELD; at < parts.length; at += 2) {
-            fields.put(parts[at], Long.parseUnsignedLong(parts[at + 1]));
+        for (int field = 1; field < names.length; field++) {
+            fields.put(names[field], numbers[FIRST_FIELD + field - 1]);
         }
+
+        long present = numbers[PRESENT];
         return new Inspection(
-            parts[0],
-            parts[1],
-            Optional.ofNullable(parts[2]).map(Inspection::instant),
-            unsigned(parts[3]),
-            unsigned(parts[4]),
+            names[0],
+            text,
+            (present & HAS_TIME) == 0
+                ? Optional.empty() : Optional.of(Instant.ofEpochSecond(numbers[SECONDS], numbers[NANOS])),
+            (present & HAS_NODE) == 0 ? OptionalLong.empty() : OptionalLong.of(numbers[NODE]),
+            (present & HAS_SEQUENCE) == 0 ? OptionalLong.empty() : OptionalLong.of(numbers[SEQUENCE]),
             Collections.unmodifiableMap(fields));
     }
 
     static OptionalLong unsigned(String digits) {
         return digits == null ? OptionalLong.empty() : OptionalLong.of(Long.parseUnsignedLong(digits));
-    }
-
-    private static Instant instant(String nanos) {
-        BigInteger[] parts = new BigInteger(nanos).divideAndRemainder(BigInteger.valueOf(1_000_000_000));
-        return Instant.ofEpochSecond(parts[0].longValueExact(), parts[1].longValueExact());
     }
 }

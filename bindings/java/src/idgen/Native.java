@@ -17,7 +17,7 @@ final class Native {
             // The handles stay open, because other hooks may need ids. The library closes them last.
             // A hook would keep any other class loader from being unloaded.
             if (Native.class.getClassLoader() == ClassLoader.getSystemClassLoader()) {
-                var hook = new Thread(Native::disconnectLog, "idgen-exit");
+                var hook = new ExitHook();
                 hook.setContextClassLoader(null);
                 Runtime.getRuntime().addShutdownHook(hook);
             }
@@ -86,7 +86,7 @@ final class Native {
 
     static native int bits(long scheme);
 
-    static native long[] parse(long scheme, String text, int form);
+    static native String parse(long scheme, String text, int form, long[] id);
 
     static native String format(long scheme, long high, long low, int form);
 
@@ -102,7 +102,7 @@ final class Native {
 
     static native long[] at(long scheme, long seconds, int nanos);
 
-    static native String[] inspect(long scheme, long high, long low);
+    static native String[] inspect(long scheme, long high, long low, long[] numbers);
 
     static native long[] between(long scheme, long fromSeconds, int fromNanos, long toSeconds, int toNanos);
 
@@ -161,6 +161,18 @@ final class Native {
 
     private static void log(String level, String message) {
         Log.LOGGER.log(System.Logger.Level.valueOf(level), message);
+    }
+
+    /** A lambda would take longer to link than this class takes to load. */
+    private static final class ExitHook extends Thread {
+        ExitHook() {
+            super("idgen-exit");
+        }
+
+        @Override
+        public void run() {
+            disconnectLog();
+        }
     }
 
     /** Finds the logger at the first event, so a program that only generates UUIDs does not pay for that. */

@@ -37,13 +37,13 @@ public final class PublicIds {
     /** Encrypts a 64-bit id, and returns its public string. */
     public String encode(long id) {
         scheme.require(Long.SIZE);
-        return handle.call(ids -> Native.encode(ids, 0, id));
+        return encode(0, id);
     }
 
     /** Encrypts a 128-bit id, and returns its public string. */
     public String encode(UUID id) {
         scheme.require(2 * Long.SIZE);
-        return handle.call(ids -> Native.encode(ids, id.getMostSignificantBits(), id.getLeastSignificantBits()));
+        return encode(id.getMostSignificantBits(), id.getLeastSignificantBits());
     }
 
     /** Decrypts a public string, and returns the 64-bit id. */
@@ -57,8 +57,14 @@ public final class PublicIds {
         return new UUID(halves[0], halves[1]);
     }
 
+    private String encode(long high, long low) {
+        String text = Direct.encode(handle, high, low);
+        return text != null ? text : handle.call(ids -> Native.encode(ids, high, low));
+    }
+
     private long[] decode(int width, String text) {
         scheme.require(width);
-        return handle.call(ids -> Native.decode(ids, Objects.requireNonNull(text, "text")));
+        long[] id = Direct.decode(handle, Objects.requireNonNull(text, "text"));
+        return id != null ? id : handle.call(ids -> Native.decode(ids, text));
     }
 }

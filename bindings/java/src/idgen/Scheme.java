@@ -1,7 +1,9 @@
 package idgen;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.lang.ref.Reference;
-import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -21,10 +23,18 @@ public final class Scheme {
 
     private final Handle handle;
     private final int bits;
+    /** The names for the id that was last inspected. Threads may replace each other's value, which is immutable. */
+    private Names lastNames;
+
+    /** The names of a scheme and its fields. After a change of layout, they depend on the id. */
+    private record Names(long key, String[] all) {
+    }
 
     Scheme(Handle handle) {
         this.handle = handle;
-        this.bits = handle.call(Native::bits);
+        // A process that only generates ids links no lambda, because the first one takes longer than loading idgen.
+        this.bits = Native.bits(handle.address);
+        Reference.reachabilityFence(handle);
     }
 
     /** Looks up a scheme by name, or reads it from the configuration file at this path. */
@@ -109,30 +119,40 @@ public final class Scheme {
 
     /** Returns the 8 bytes of a 64-bit id, in big-endian order. */
     public byte[] toBytes(long id) {
-        check(halves(id));
-        return ByteBuffer.allocate(Long.BYTES).putLong(id).array();
+        require(Long.SIZE);
+        check(0, id);
+
+        byte[] bytes = new byte[Long.BYTES];
+        Bytes.LONGS.set(bytes, 0, id);
+        return bytes;
     }
 
     /** Returns the 16 bytes of a 128-bit id, in big-endian order. */
     public byte[] toBytes(UUID id) {
-        long[] halves = halves(id);
-        check(halves);
-        return ByteBuffer.allocate(2 * Long.BYTES).putLong(halves[0]).putLong(halves[1]).array();
+        require(2 * Long.SIZE);
+        check(id.getMostSignificantBits(), id.getLeastSignificantBits());
+
+        byte[] bytes = new byte[2 * Long.BYTES];
+        Bytes.LONGS.set(bytes, 0, id.getMostSignificantBits());
+        Bytes.LONGS.set(bytes, Long.BYTES, id.getLeastSignificantBits());
+        return bytes;
     }
 
     /** Reads a 64-bit id from its 8 bytes, in big-endian order. */
     public long longFromBytes(byte[] bytes) {
-        long id = wrap(Long.SIZE, bytes).getLong();
-        check(halves(id));
+        requireLength(Long.SIZE, bytes);
+        long id = (long) Bytes.LONGS.get(bytes, 0);
+        check(0, id);
         return id;
     }
 
     /** Reads a 128-bit id from its 16 bytes, in big-endian order. */
     public UUID uuidFromBytes(byte[] bytes) {
-        ByteBuffer buffer = wrap(2 * Long.SIZE, bytes);
-        var id = new UUID(buffer.getLong(), buffer.getLong());
-        check(halves(id));
-        return id;
+        requireLength(2 * Long.SIZE, bytes);
+        long high = (long) Bytes.LONGS.get(bytes, 0);
+        long low = (long) Bytes.LONGS.get(bytes, Long.BYTES);
+        check(high, low);
+        return new UUID(high, low);
     }
 
     /** Returns a 64-bit id's timestamp, which is the start of its tick. It is much faster than {@link #inspect}. */
@@ -240,7 +260,16 @@ public final class Scheme {
         require(width);
         Objects.requireNonNull(text, "text");
         long[] id = Direct.parse(handle, text, form);
-        return id != null ? id : handle.call(scheme -> Native.parse(scheme, text, form));
+        return id != null ? id : parseOrThrow(text, form);
+    }
+
+    private long[] parseOrThrow(String text, int form) {
+        long[] id = new long[2];
+        String problem = handle.call(scheme -> Native.parse(scheme, text, form, id));
+        if (problem != null) {
+            throw new IllegalArgumentException(problem);
+        }
+        return id;
     }
 
     String write(long[] id, int form) {
@@ -266,22 +295,21 @@ public final class Scheme {
         return text != null ? text : handle.call(scheme -> Native.formatPrefixed(scheme, prefix, high, low));
     }
 
-    private ByteBuffer wrap(int width, byte[] bytes) {
+    private void requireLength(int width, byte[] bytes) {
         require(width);
         if (bytes.length != width / Byte.SIZE) {
             throw new IllegalArgumentException(
                 "expected " + width / Byte.SIZE + " bytes for an id of " + name() + ", found " + bytes.length);
         }
-        return ByteBuffer.wrap(bytes);
     }
 
-    private void check(long[] id) {
-        if (Direct.isValid(handle, id[0], id[1])) {
+    private void check(long high, long low) {
+        if (Direct.isValid(handle, high, low)) {
             return;
         }
 
         try {
-            Native.check(handle.address, id[0], id[1]);
+            Native.check(handle.address, high, low);
         } finally {
             Reference.reachabilityFence(handle);
         }
@@ -303,12 +331,23 @@ public final class Scheme {
     }
 
     private Inspection takeApart(long[] id) {
-        return Inspection.of(handle.call(scheme -> Native.inspect(scheme, id[0], id[1])));
+        long high = id[0];
+        long low = id[1];
+        long[] numbers = new long[Inspection.NUMBERS];
+
+        Names names = lastNames;
+        if (!Direct.inspect(handle, high, low, numbers) || names == null || names.key != numbers[Inspection.KEY]) {
+            String[] found = handle.call(scheme -> Native.inspect(scheme, high, low, numbers));
+            names = new Names(numbers[Inspection.KEY], found);
+            lastNames = names;
+        }
+        return Inspection.of(names.all, write(id, DEFAULT_FORM), numbers);
     }
 
     private Optional<long[]> between(int width, Instant from, Instant to) {
         require(width);
-        long[] ends = handle.call(scheme ->
+        long[] direct = Direct.between(handle, Objects.requireNonNull(from, "from"), Objects.requireNonNull(to, "to"));
+        long[] ends = direct != null ? direct : handle.call(scheme ->
             Native.between(scheme, from.getEpochSecond(), from.getNano(), to.getEpochSecond(), to.getNano()));
         return ends.length == 0 ? Optional.empty() : Optional.of(ends);
     }
@@ -336,5 +375,10 @@ public final class Scheme {
 
     static UUID uuid(long[] halves, int at) {
         return new UUID(halves[at], halves[at + 1]);
+    }
+
+    /** It is a class of its own, so that only programs that convert bytes take the time to create the handle. */
+    private static final class Bytes {
+        static final VarHandle LONGS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
     }
 }

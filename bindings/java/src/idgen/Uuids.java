@@ -37,7 +37,10 @@ public final class Uuids {
      */
     public static UUID ofName(int version, String namespace, String name) {
         Objects.requireNonNull(namespace, "namespace");
-        long[] halves = Native.uuidOfName(version, namespace, Utf8.encode(name, "name"));
+        byte[] bytes = Utf8.encode(name, "name");
+
+        long[] direct = Direct.uuidOfName(version, namespace, bytes);
+        long[] halves = direct != null ? direct : Native.uuidOfName(version, namespace, bytes);
         return new UUID(halves[0], halves[1]);
     }
 

@@ -178,18 +178,25 @@ class VectorsTest {
         assertEquals(0, RedisTest.java(List.of("-Xcheck:jni", "-XX:TieredStopAtLevel=1"), VectorsTest.class).waitFor());
     }
 
-    public static void main(String[] arguments) throws IOException {
+    public static void main(String[] arguments) throws Exception {
         checkConversions();
         Direct.link();
         checkConversions();
     }
 
-    private static void checkConversions() throws IOException {
+    private static void checkConversions() throws Exception {
         var vectors = new VectorsTest();
+        vectors.referenceInspections();
+        vectors.referenceTextForms();
+        vectors.referenceRangesOfTime();
+        vectors.referenceUuidsOfNames();
+        vectors.referenceInvalidTexts();
         vectors.referenceTimes();
         vectors.referenceBytes();
         vectors.referencePrefixedIds();
         vectors.referenceTypeIds();
+        vectors.referenceInvalidPublicIds();
+        new PublicIdsTest().javasOwnCipherDecodesTheReferenceTexts();
 
         var conversions = new ConversionsTest();
         conversions.anIdForAGivenTimeHasThatTime();

@@ -5,22 +5,25 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Options, Pending, batch_size, guard};
+use idgen_binding::{Error, Ids, Options, Pending, batch_size};
 use napi::Env;
 use napi::bindgen_prelude::{BigInt, Object};
 use napi_derive::napi;
 
 use crate::background::promise;
+use crate::direct::{Call, Table, Value};
 use crate::next::Next;
+use crate::opaque::{Borrowed, Opaque};
 use crate::scheme::NativeScheme;
 use crate::slot::Slot;
-use crate::value::{Code, Id, Variables, rejection, throwing, unsigned};
+use crate::value::{Code, Id, Variables, out_of_range, rejection, throwing, unsigned};
 
-#[napi]
 pub struct NativeIds {
     slot: Rc<Slot<Ids>>,
     is_bigint: bool,
 }
+
+type Handle = Borrowed<NativeIds>;
 
 #[napi(object, object_from_js = false)]
 pub struct Health {
@@ -64,7 +67,7 @@ pub fn open_ids(
     if let Some(key) = key {
         call = shared(key, call);
     }
-    promise(env, call, move |ids| NativeIds::new(ids, is_bigint))
+    promise(env, call, move |ids| handle_of(ids, is_bigint))
 }
 
 /// Returns the process-wide handle with this key. It is kept in native code, because a hot reload
@@ -106,8 +109,8 @@ pub fn prometheus_metrics() -> String {
 
 /// Opens a built-in scheme that needs no node id, and so never waits.
 #[napi]
-pub fn random_ids(scheme: String) -> napi::Result<NativeIds, Code> {
-    throwing(|| Ok(NativeIds::new(Ids::open(Options::of(scheme)).block()?, false)))
+pub fn random_ids(scheme: String) -> napi::Result<Opaque<NativeIds>, Code> {
+    throwing(|| Ok(handle_of(Ids::open(Options::of(scheme)).block()?, false)))
 }
 
 #[napi]
@@ -115,144 +118,131 @@ pub fn ids_for_test(
     scheme: String,
     seed: BigInt,
     is_bigint: bool,
-) -> napi::Result<NativeIds, Code> {
-    throwing(|| {
-        Ok(NativeIds::new(Ids::for_test(&scheme, unsigned("the seed", &seed)?)?, is_bigint))
-    })
+) -> napi::Result<Opaque<NativeIds>, Code> {
+    throwing(|| Ok(handle_of(Ids::for_test(&scheme, unsigned("the seed", &seed)?)?, is_bigint)))
+}
+
+#[napi(catch_unwind)]
+pub fn generate_function(handle: Handle) -> Next {
+    Next { slot: Rc::clone(&handle.slot), is_bigint: handle.is_bigint }
+}
+
+/// Throws if the handle is closed, or a batch of this size is too large.
+#[napi]
+pub fn check_batch(handle: Handle, count: i64) -> napi::Result<(), Code> {
+    throwing(|| handle.slot.get().and_then(|_| batch_size(count)).map(drop))
+}
+
+#[napi(catch_unwind)]
+pub fn generate_batch_async(env: &Env, handle: Handle, count: i64) -> napi::Result<Object<'_>> {
+    let is_bigint = handle.is_bigint;
+    let call = |ids: &Ids| -> Result<_, Error> {
+        let ids = ids.clone();
+        let words = ids.generate_batch(batch_size(count)?);
+        Ok(Pending::new(async move { Ok(values(&ids, words.await?, is_bigint)) }))
+    };
+    handle.slot.promise(env, call, |values| values)
 }
 
 #[napi]
-impl NativeIds {
-    #[napi(catch_unwind)]
-    pub fn generate_function(&self) -> Next {
-        Next { slot: Rc::clone(&self.slot), is_bigint: self.is_bigint }
-    }
-
-    #[napi]
-    pub fn generate_batch(&self, env: &Env, count: i64) -> napi::Result<Vec<Id>> {
-        guard(|| {
-            let ids = self.slot.get()?;
-            let count = batch_size(count)?;
-
-            // Wait for one id, and then take as many more as are available.
-            let mut words = vec![0; count];
-            let mut made = 0;
-            while made < count {
-                words[made] = ids.generate_without_store()?;
-                made += 1 + ids.try_fill(&mut words[made + 1..]);
-            }
-            Ok(values(&ids, words, self.is_bigint))
-        })
-        .map_err(|error| rejection(*env, error))
-    }
-
-    #[napi(catch_unwind)]
-    pub fn try_generate(&self) -> Option<Id> {
-        let ids = self.slot.handle.borrow();
-        let ids = ids.as_ref()?;
-        Some(value(ids, ids.try_generate()?, self.is_bigint))
-    }
-
-    #[napi(catch_unwind)]
-    pub fn generate_batch_async<'env>(
-        &self,
-        env: &'env Env,
-        count: i64,
-    ) -> napi::Result<Object<'env>> {
-        let is_bigint = self.is_bigint;
-        let call = |ids: &Ids| -> Result<_, Error> {
-            let ids = ids.clone();
-            let words = ids.generate_batch(batch_size(count)?);
-            Ok(Pending::new(async move { Ok(values(&ids, words.await?, is_bigint)) }))
-        };
-        self.slot.promise(env, call, |values| values)
-    }
-
-    #[napi]
-    pub fn generate_for(&self, env: &Env, shard: BigInt) -> napi::Result<Id> {
-        guard(|| {
-            let ids = self.slot.get()?;
-            let shard = unsigned("shard", &shard)?;
-            let id = match ids.try_generate_for(shard) {
-                Some(id) => id,
-                None => ids.generate_for_without_store(shard)?,
-            };
-            Ok(value(&ids, id, self.is_bigint))
-        })
-        .map_err(|error| rejection(*env, error))
-    }
-
-    #[napi(catch_unwind)]
-    pub fn try_generate_for(&self, shard: BigInt) -> Option<Id> {
-        let ids = self.slot.get().ok()?;
-        Some(value(&ids, ids.try_generate_for(unsigned("shard", &shard).ok()?)?, self.is_bigint))
-    }
-
-    #[napi]
-    pub fn with_field(&self, name: String, value: BigInt) -> napi::Result<NativeIds, Code> {
-        let ids = throwing(|| self.slot.get()?.with_field(&name, unsigned(&name, &value)?))?;
-        let slot = Slot::derived(ids, &self.slot);
-        Ok(Self { slot: Rc::new(slot), is_bigint: self.is_bigint })
-    }
-
-    #[napi]
-    pub fn try_observe(&self, id: BigInt) -> napi::Result<bool, Code> {
-        throwing(|| self.slot.get()?.try_observe(unsigned("the id", &id)?))
-    }
-
-    #[napi]
-    pub fn observe(&self, id: BigInt) -> napi::Result<(), Code> {
-        throwing(|| self.slot.get()?.observe(unsigned("the id", &id)?).block())
-    }
-
-    #[napi(catch_unwind)]
-    pub fn observe_async<'env>(&self, env: &'env Env, id: BigInt) -> napi::Result<Object<'env>> {
-        self.slot.promise(env, |ids| Ok(ids.observe(unsigned("the id", &id)?)), |()| ())
-    }
-
-    #[napi(catch_unwind)]
-    pub fn scheme(&self) -> NativeScheme {
-        NativeScheme::of_handle(Rc::clone(&self.slot))
-    }
-
-    #[napi]
-    pub fn health(&self) -> napi::Result<Health, Code> {
-        let health = throwing(|| self.slot.get()?.health())?;
-        Ok(Health {
-            state: health.state.name(),
-            message: health.message,
-            node: health.node.map(u128::from),
-            reserve: health.reserve.map(|left| (left.as_secs_f64() * 1e3).floor()),
-        })
-    }
-
-    #[napi(catch_unwind)]
-    pub fn can_generate(&self) -> bool {
-        self.slot.get().is_ok_and(|ids| ids.can_generate())
-    }
-
-    #[napi(catch_unwind)]
-    pub fn is_open(&self) -> bool {
-        self.slot.get().is_ok_and(|ids| !ids.is_closed())
-    }
-
-    #[napi]
-    pub fn clock_gap(&self) -> napi::Result<i64, Code> {
-        throwing(|| self.slot.get()?.clock_gap_millis())
-    }
-
-    #[napi(catch_unwind)]
-    pub fn close<'env>(&self, env: &'env Env) -> napi::Result<Object<'env>> {
-        self.slot.close(env, Ids::close)
-    }
+pub fn with_field(
+    handle: Handle,
+    name: String,
+    value: BigInt,
+) -> napi::Result<Opaque<NativeIds>, Code> {
+    let ids = throwing(|| handle.slot.get()?.with_field(&name, unsigned(&name, &value)?))?;
+    let slot = Slot::derived(ids, &handle.slot);
+    Ok(Opaque(NativeIds { slot: Rc::new(slot), is_bigint: handle.is_bigint }))
 }
 
-impl NativeIds {
-    fn new(ids: Ids, is_bigint: bool) -> Self {
-        // `generate` cannot wait for a lease to wake up.
-        ids.never_rest();
-        Self { slot: Rc::new(Slot::new(ids)), is_bigint }
-    }
+#[napi]
+pub fn observe(handle: Handle, id: BigInt) -> napi::Result<(), Code> {
+    throwing(|| handle.slot.get()?.observe(unsigned("the id", &id)?).block())
+}
+
+#[napi(catch_unwind)]
+pub fn observe_async(env: &Env, handle: Handle, id: BigInt) -> napi::Result<Object<'_>> {
+    handle.slot.promise(env, |ids| Ok(ids.observe(unsigned("the id", &id)?)), |()| ())
+}
+
+#[napi(catch_unwind)]
+pub fn scheme_of(handle: Handle) -> Opaque<NativeScheme> {
+    Opaque(NativeScheme::of_handle(Rc::clone(&handle.slot), handle.is_bigint))
+}
+
+#[napi]
+pub fn health(handle: Handle) -> napi::Result<Health, Code> {
+    let health = throwing(|| handle.slot.get()?.health())?;
+    Ok(Health {
+        state: health.state.name(),
+        message: health.message,
+        node: health.node.map(u128::from),
+        reserve: health.reserve.map(|left| (left.as_secs_f64() * 1e3).floor()),
+    })
+}
+
+#[napi(catch_unwind)]
+pub fn can_generate(handle: Handle) -> bool {
+    handle.slot.get().is_ok_and(|ids| ids.can_generate())
+}
+
+#[napi(catch_unwind)]
+pub fn is_open(handle: Handle) -> bool {
+    handle.slot.get().is_ok_and(|ids| !ids.is_closed())
+}
+
+#[napi]
+pub fn clock_gap(handle: Handle) -> napi::Result<i64, Code> {
+    throwing(|| handle.slot.get()?.clock_gap_millis())
+}
+
+#[napi(catch_unwind)]
+pub fn close_ids(env: &Env, handle: Handle) -> napi::Result<Object<'_>> {
+    handle.slot.close(env, Ids::close)
+}
+
+pub(crate) const FUNCTIONS: Table = &[
+    (c"tryGenerate", try_generate),
+    (c"generateFor", generate_for),
+    (c"tryGenerateFor", try_generate_for),
+    (c"tryObserve", try_observe),
+];
+
+fn try_generate(call: &Call) -> Result<Value, Error> {
+    let handle: &NativeIds = call.opaque(0)?;
+    let id = handle.slot.with(|ids| Some(value(ids, ids.try_generate()?, handle.is_bigint)));
+    Ok(call.make(id.ok().flatten()))
+}
+
+fn generate_for(call: &Call) -> Result<Value, Error> {
+    let handle: &NativeIds = call.opaque(0)?;
+    handle.slot.with(|ids| {
+        let shard = call.narrow_bigint(1).ok_or_else(|| out_of_range::<u64>("shard"))?;
+        let id = match ids.try_generate_for(shard) {
+            Some(id) => id,
+            None => ids.generate_for_without_store(shard)?,
+        };
+        Ok(call.make(value(ids, id, handle.is_bigint)))
+    })?
+}
+
+fn try_generate_for(call: &Call) -> Result<Value, Error> {
+    let handle: &NativeIds = call.opaque(0)?;
+    let id = handle.slot.with(|ids| {
+        Some(value(ids, ids.try_generate_for(call.narrow_bigint(1)?)?, handle.is_bigint))
+    });
+    Ok(call.make(id.ok().flatten()))
+}
+
+fn try_observe(call: &Call) -> Result<Value, Error> {
+    let handle: &NativeIds = call.opaque(0)?;
+    handle.slot.with(|ids| Ok(call.make(ids.try_observe(call.id(1, &ids.scheme())?)?)))?
+}
+
+fn handle_of(ids: Ids, is_bigint: bool) -> Opaque<NativeIds> {
+    // `generate` cannot wait for a lease to wake up.
+    ids.never_rest();
+    Opaque(NativeIds { slot: Rc::new(Slot::new(ids)), is_bigint })
 }
 
 fn value(ids: &Ids, id: u128, is_bigint: bool) -> Id {

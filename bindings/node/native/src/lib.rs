@@ -7,11 +7,19 @@
 #![expect(unreachable_pub, missing_debug_implementations, reason = "only JavaScript uses these")]
 
 mod background;
+mod direct;
 mod ids;
 mod log;
 mod next;
+mod opaque;
 mod public;
 mod scheme;
 mod sequence;
 mod slot;
 mod value;
+
+/// Returns the functions that `Direct` in `native.ts` declares.
+#[napi_derive::napi(catch_unwind)]
+pub fn direct_functions() -> direct::Functions {
+    direct::Functions(&[ids::FUNCTIONS, public::FUNCTIONS, scheme::FUNCTIONS, sequence::FUNCTIONS])
+}

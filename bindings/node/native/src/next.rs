@@ -1,5 +1,5 @@
-//! A handle's `generate` function. It uses plain Node-API, because a napi class method spends more
-//! time finding and checking `this` than generating the id.
+//! A handle's `generate` function. It uses plain Node-API and takes no argument, because reading
+//! one would take as long as generating the id.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -7,10 +7,11 @@ use std::rc::Rc;
 
 use idgen_binding::{Error, Ids, guard};
 use napi::bindgen_prelude::ToNapiValue;
-use napi::{JsError, check_status, sys};
+use napi::{check_status, sys};
 
+use crate::direct::throw;
 use crate::slot::Slot;
-use crate::value::{bigint, rejection, string};
+use crate::value::{bigint, string};
 
 /// Becomes a function without arguments that returns the next id, and keeps the slot alive.
 pub struct Next {
@@ -67,11 +68,8 @@ unsafe extern "C" fn generate<const IS_BIGINT: bool>(
         // Node refuses only while it terminates the thread.
         if value.is_null() { Err(Error::closed()) } else { Ok(value) }
     });
-    made.unwrap_or_else(|error| {
-        // SAFETY: Node passes a valid `env`.
-        unsafe { JsError::from(rejection(env.into(), error)).throw_into(env) };
-        ptr::null_mut()
-    })
+    // SAFETY: Node passes a valid `env`.
+    made.unwrap_or_else(|error| unsafe { throw(env, error) })
 }
 
 unsafe extern "C" fn release(_: sys::napi_env, slot: *mut c_void, _: *mut c_void) {

@@ -1,14 +1,15 @@
 //! Encrypted ids for use in URLs.
 
-use idgen_binding::PublicIds;
-use napi::bindgen_prelude::{BigInt, Either};
+use idgen_binding::{Environment, Error, PublicIds};
 use napi_derive::napi;
 
-use crate::value::{Code, Id, Variables, throwing, unsigned};
+use crate::direct::{Call, Table, Value};
+use crate::opaque::Opaque;
+use crate::value::{Code, Id, Variables, throwing};
 
-#[napi]
 pub struct NativePublicIds {
     ids: PublicIds,
+    is_bigint: bool,
 }
 
 #[napi]
@@ -16,27 +17,22 @@ pub fn public_ids(
     prefix: String,
     scheme: String,
     keys: Option<String>,
+    is_bigint: bool,
     variables: Variables,
-) -> napi::Result<NativePublicIds, Code> {
+) -> napi::Result<Opaque<NativePublicIds>, Code> {
     let open = || throwing(|| PublicIds::open(&prefix, &scheme, keys.as_deref()));
-    Ok(NativePublicIds { ids: idgen_binding::Environment::from(variables).apply(open)? })
+    Ok(Opaque(NativePublicIds { ids: Environment::from(variables).apply(open)?, is_bigint }))
 }
 
-#[napi]
-impl NativePublicIds {
-    #[napi]
-    pub fn encode(&self, id: Either<String, BigInt>) -> napi::Result<String, Code> {
-        throwing(|| match id {
-            Either::A(text) => self.ids.encode(self.ids.scheme.parse(&text, None)?),
-            Either::B(number) => self.ids.encode(unsigned("the id", &number)?),
-        })
-    }
+pub(crate) const FUNCTIONS: Table = &[(c"encode", encode), (c"decode", decode)];
 
-    #[napi]
-    pub fn decode(&self, text: String, is_bigint: bool) -> napi::Result<Id, Code> {
-        throwing(|| match self.ids.decode(&text)? {
-            id if is_bigint => Ok(Id::Number(id)),
-            id => self.ids.scheme.format(id, None).map(Id::Text),
-        })
-    }
+fn encode(call: &Call) -> Result<Value, Error> {
+    let NativePublicIds { ids, .. } = call.opaque(0)?;
+    Ok(call.make(ids.encode(call.id(1, &ids.scheme)?)?))
+}
+
+fn decode(call: &Call) -> Result<Value, Error> {
+    let NativePublicIds { ids, is_bigint } = call.opaque(0)?;
+    let id = call.with_text(1, |text| ids.decode(text))?;
+    Ok(call.make(if *is_bigint { Id::Number(id) } else { Id::Text(ids.scheme.text(id)) }))
 }

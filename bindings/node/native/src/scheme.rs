@@ -1,42 +1,47 @@
 //! Parses, formats and inspects ids.
 
-use std::borrow::Cow;
 use std::rc::Rc;
 
-use idgen_binding::{Error, Form, Ids, Scheme, form};
-use napi::bindgen_prelude::{BigInt, Either};
+use idgen_binding::{Error, Form, Ids, Inspection, Scheme, form, seconds_and_nanos};
 use napi_derive::napi;
 
+use crate::direct::{Call, Table, Value};
+use crate::opaque::Opaque;
 use crate::slot::Slot;
-use crate::value::{Code, Id, throwing, unsigned};
+use crate::value::{Code, Id, throwing};
 
-const NANOS_PER_MILLI: i128 = 1_000_000;
-
-#[napi]
+/// The first argument of the functions below.
 pub struct NativeScheme {
-    source: SchemeOrigin,
+    origin: SchemeOrigin,
+    /// Whether ids are returned as `bigint`s instead of strings.
+    is_bigint: bool,
 }
 
 enum SchemeOrigin {
-    Fixed(Box<Scheme>),
+    Fixed(Scheme),
     /// The scheme of a handle changes if the fleet changes its layout.
     Handle(Rc<Slot<Ids>>),
 }
 
+/// What all ids of one scheme have in common, when they are inspected.
 #[napi(object, object_from_js = false)]
-pub struct Inspection {
-    pub scheme: String,
-    pub text: String,
-    /// Milliseconds since 1970.
-    pub time: Option<f64>,
-    pub node: Option<u128>,
-    pub sequence: Option<u128>,
-    pub fields: Vec<(String, u128)>,
+pub struct Shape {
+    pub scheme: &'static str,
+    pub has_time: bool,
+    pub has_node: bool,
+    pub has_sequence: bool,
+    pub names: Vec<String>,
 }
 
 #[napi]
-pub fn find_scheme(scheme: String) -> napi::Result<NativeScheme, Code> {
-    throwing(|| Ok(NativeScheme { source: SchemeOrigin::Fixed(Scheme::find(&scheme)?.into()) }))
+pub fn find_scheme(scheme: String, is_bigint: bool) -> napi::Result<Opaque<NativeScheme>, Code> {
+    let origin = SchemeOrigin::Fixed(throwing(|| Scheme::find(&scheme))?);
+    Ok(Opaque(NativeScheme { origin, is_bigint }))
+}
+
+#[napi(catch_unwind)]
+pub fn any_uuid_scheme() -> Opaque<NativeScheme> {
+    Opaque(NativeScheme { origin: SchemeOrigin::Fixed(Scheme::any_uuid()), is_bigint: false })
 }
 
 #[napi(catch_unwind)]
@@ -64,130 +69,216 @@ pub fn parse_typeid(text: String, prefix: Option<String>) -> napi::Result<(Strin
     Ok((prefix.into(), Id::Text(Form::Uuid.encode(uuid))))
 }
 
-/// Returns the time of a UUID, ULID or TypeID, in milliseconds since 1970.
-#[napi]
-pub fn time_of_text(text: String) -> napi::Result<f64, Code> {
-    throwing(|| idgen_binding::time_of_text(&text).map(millis))
+pub(crate) const FUNCTIONS: Table = &[
+    (c"name", |call| Ok(call.make(Target::of(call)?.scheme.name()))),
+    (c"bits", |call| Ok(call.make(Target::of(call)?.scheme.bits()))),
+    (c"number", |call| Ok(call.make_bigint(Target::of(call)?.id(1)?))),
+    (c"parse", parse),
+    (c"format", format),
+    (c"formatPrefixed", format_prefixed),
+    (c"parsePrefixed", parse_prefixed),
+    (c"isValid", is_valid),
+    (c"time", time),
+    (c"timeOfText", time_of_text),
+    (c"inspect", inspect),
+    (c"inspectWithShape", inspect_with_shape),
+    (c"toBytes", to_bytes),
+    (c"isUuid", |call| Ok(call.make(uuid_of(call)?.is_some()))),
+    (c"uuidToBytes", uuid_to_bytes),
+    (c"fromBytes", from_bytes),
+    (c"at", at),
+    (c"between", between),
+    (c"shardOfKey", shard_of_key),
+];
+
+fn parse(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let form = optional_form(call, 2)?;
+    Ok(target.make(call.with_text(1, |text| target.scheme.parse(text, form))?))
 }
 
-#[napi]
-impl NativeScheme {
-    #[napi]
-    pub fn name(&self) -> napi::Result<String, Code> {
-        throwing(|| Ok(self.now()?.name().to_owned()))
-    }
-
-    #[napi]
-    pub fn bits(&self) -> napi::Result<u8, Code> {
-        throwing(|| Ok(self.now()?.bits()))
-    }
-
-    #[napi]
-    pub fn parse(&self, text: String, form: Option<String>) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.parse(&text, named(form)?).map(Id::Number))
-    }
-
-    #[napi]
-    pub fn format(&self, id: BigInt, form: Option<String>) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.format(unsigned("the id", &id)?, named(form)?).map(Id::Text))
-    }
-
-    #[napi]
-    pub fn format_prefixed(&self, prefix: String, id: BigInt) -> napi::Result<String, Code> {
-        throwing(|| Ok(self.now()?.format_prefixed(&prefix, unsigned("the id", &id)?)?.to_string()))
-    }
-
-    #[napi]
-    pub fn parse_prefixed(&self, text: String, prefix: String) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.parse_prefixed(&text, Some(&prefix)).map(Id::Number))
-    }
-
-    #[napi]
-    pub fn is_valid(&self, id: Either<String, BigInt>) -> napi::Result<bool, Code> {
-        throwing(|| {
-            let scheme = self.now()?;
-            Ok(match id {
-                Either::A(text) => scheme.is_text_valid(&text),
-                Either::B(number) => {
-                    unsigned("the id", &number).is_ok_and(|id| scheme.is_valid(id))
-                }
-            })
-        })
-    }
-
-    /// Returns milliseconds since 1970.
-    #[napi]
-    pub fn time(&self, id: BigInt) -> napi::Result<f64, Code> {
-        throwing(|| self.now()?.time(unsigned("the id", &id)?).map(millis))
-    }
-
-    #[napi]
-    pub fn inspect(&self, id: BigInt) -> napi::Result<Inspection, Code> {
-        let found = throwing(|| self.now()?.inspect(unsigned("the id", &id)?))?;
-        Ok(Inspection {
-            scheme: found.scheme,
-            text: found.text,
-            time: found.time.map(millis),
-            node: found.node.map(u128::from),
-            sequence: found.sequence.map(u128::from),
-            fields: found.fields.into_iter().map(|(name, value)| (name, value.into())).collect(),
-        })
-    }
-
-    #[napi]
-    pub fn to_bytes(&self, id: BigInt) -> napi::Result<Vec<u8>, Code> {
-        throwing(|| Ok(self.now()?.to_bytes(unsigned("the id", &id)?)?.to_vec()))
-    }
-
-    #[napi]
-    pub fn read_bytes(&self, bytes: &[u8]) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.read_bytes(bytes).map(Id::Number))
-    }
-
-    /// The time is in nanoseconds since 1970.
-    #[napi]
-    pub fn at(&self, time: BigInt) -> napi::Result<Id, Code> {
-        throwing(|| self.now()?.at(nanos(&time)?).map(Id::Number))
-    }
-
-    #[napi]
-    pub fn shard_of_key(&self, key: &[u8]) -> napi::Result<u128, Code> {
-        throwing(|| self.now()?.shard_of_key(key).map(u128::from))
-    }
-
-    /// The times are nanoseconds since 1970.
-    #[napi]
-    pub fn between(&self, from: BigInt, to: BigInt) -> napi::Result<Option<(u128, u128)>, Code> {
-        throwing(|| {
-            let range = self.now()?.between(nanos(&from)?, nanos(&to)?)?;
-            Ok(range.map(|range| range.into_inner()))
-        })
+fn format(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let id = target.id(1)?;
+    let form = optional_form(call, 2)?;
+    match target.scheme.try_format(id, form, |text| call.make_text(&text)) {
+        Some(text) => Ok(text),
+        None => Ok(call.make_text(&target.scheme.format(id, form)?)),
     }
 }
 
-impl NativeScheme {
-    pub(crate) fn of_handle(handle: Rc<Slot<Ids>>) -> Self {
-        Self { source: SchemeOrigin::Handle(handle) }
-    }
+fn format_prefixed(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let id = target.id(2)?;
+    Ok(call.make(&*call.with_text(1, |prefix| target.scheme.format_prefixed(prefix, id))?))
+}
 
-    fn now(&self) -> Result<Cow<'_, Scheme>, Error> {
-        match &self.source {
-            SchemeOrigin::Fixed(scheme) => Ok(Cow::Borrowed(scheme)),
-            SchemeOrigin::Handle(slot) => Ok(Cow::Owned(slot.get()?.scheme())),
+fn parse_prefixed(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let id = call.with_text(1, |text| {
+        call.with_text(2, |prefix| target.scheme.parse_prefixed(text, Some(prefix)))
+    })?;
+    Ok(target.make(id))
+}
+
+fn is_valid(call: &Call) -> Result<Value, Error> {
+    let scheme = Target::of(call)?.scheme;
+    let is_valid = match call.is_string(1) {
+        true => call.with_text(1, |text| Ok(scheme.try_parse(text.as_bytes(), None).is_some()))?,
+        false => matches!(call.bigint(1), Some((false, id)) if scheme.is_valid(id)),
+    };
+    Ok(call.make(is_valid))
+}
+
+fn time(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    Ok(call.make(millis(target.scheme.time(target.id(1)?)?)))
+}
+
+fn time_of_text(call: &Call) -> Result<Value, Error> {
+    Ok(call.make(millis(call.with_text(0, idgen_binding::time_of_text)?)))
+}
+
+fn inspect(call: &Call) -> Result<Value, Error> {
+    Ok(call.make_text(&inspect_into_scratch(call)?.text()))
+}
+
+fn inspect_with_shape(call: &Call) -> Result<Value, Error> {
+    let found = inspect_into_scratch(call)?;
+    let shape = Shape {
+        scheme: found.scheme_name(),
+        has_time: found.time().is_some(),
+        has_node: found.node().is_some(),
+        has_sequence: found.sequence().is_some(),
+        names: found.names().map(|name| name.to_string()).collect(),
+    };
+    Ok(call.make((Id::Text(found.text()), shape)))
+}
+
+/// Writes the words that `Scheme.inspect` reads: the scheme's key and the milliseconds as floats,
+/// and then the node id, the sequence and each field's value as integers.
+fn inspect_into_scratch(call: &Call) -> Result<Inspection, Error> {
+    let target = Target::of(call)?;
+    let found = target.scheme.inspect(target.id(1)?)?;
+
+    // An address has fewer than 53 significant bits.
+    let key = found.scheme_key() as f64;
+    let time = found.time().map_or(0.0, millis);
+    let first =
+        [key.to_bits(), time.to_bits(), found.node().unwrap_or(0), found.sequence().unwrap_or(0)];
+    call.with_scratch(2, |scratch| {
+        let words = first.into_iter().chain(found.values());
+        for (out, word) in scratch.as_chunks_mut().0.iter_mut().zip(words) {
+            *out = word.to_ne_bytes();
         }
+    })?;
+    Ok(found)
+}
+
+fn to_bytes(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let bytes = target.scheme.to_bytes(target.id(1)?)?;
+    call.with_scratch(2, |scratch| scratch[..bytes.len()].copy_from_slice(&bytes))?;
+    Ok(call.make(bytes.len() as f64))
+}
+
+fn uuid_to_bytes(call: &Call) -> Result<Value, Error> {
+    let Some(uuid) = uuid_of(call)? else { return Ok(call.make(false)) };
+    call.with_scratch(1, |scratch| scratch[..16].copy_from_slice(&uuid.to_be_bytes()))?;
+    Ok(call.make(true))
+}
+
+fn from_bytes(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let length = call.count(2)?;
+    target.scheme.check_byte_count(length)?;
+    let id = call.with_scratch(1, |scratch| target.scheme.read_bytes(&scratch[..length]))??;
+    Ok(target.make(id))
+}
+
+fn at(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    Ok(target.make(target.scheme.at(nanos(call, 1)?)?))
+}
+
+fn between(call: &Call) -> Result<Value, Error> {
+    let target = Target::of(call)?;
+    let range = target.scheme.between(nanos(call, 1)?, nanos(call, 2)?)?;
+    let ends = range.map(|range| (target.result(*range.start()), target.result(*range.end())));
+    Ok(call.make(ends))
+}
+
+fn shard_of_key(call: &Call) -> Result<Value, Error> {
+    let scheme = Target::of(call)?.scheme;
+    Ok(call.make_bigint(call.with_bytes(1, |key| scheme.shard_of_key(key))?.into()))
+}
+
+/// A call, with the scheme that its first argument currently stands for.
+struct Target<'a> {
+    call: &'a Call,
+    scheme: Scheme,
+    is_bigint: bool,
+}
+
+impl<'a> Target<'a> {
+    #[inline(always)]
+    fn of(call: &'a Call) -> Result<Self, Error> {
+        let native: &NativeScheme = call.opaque(0)?;
+        let scheme = match &native.origin {
+            SchemeOrigin::Fixed(scheme) => scheme.clone(),
+            SchemeOrigin::Handle(slot) => slot.with(Ids::scheme)?,
+        };
+        Ok(Self { call, scheme, is_bigint: native.is_bigint })
+    }
+
+    #[inline(always)]
+    fn id(&self, index: usize) -> Result<u128, Error> {
+        self.call.id(index, &self.scheme)
+    }
+
+    /// Gives an id the type that the caller has chosen.
+    #[inline(always)]
+    fn result(&self, id: u128) -> Id {
+        if self.is_bigint { Id::Number(id) } else { Id::Text(self.scheme.text(id)) }
+    }
+
+    #[inline(always)]
+    fn make(&self, id: u128) -> Value {
+        self.call.make(self.result(id))
     }
 }
 
-fn named(name: Option<String>) -> Result<Option<Form>, Error> {
-    name.as_deref().map(form).transpose()
+impl NativeScheme {
+    pub(crate) fn of_handle(handle: Rc<Slot<Ids>>, is_bigint: bool) -> Self {
+        Self { origin: SchemeOrigin::Handle(handle), is_bigint }
+    }
 }
 
-fn nanos(time: &BigInt) -> Result<i128, Error> {
-    let (nanos, is_exact) = time.get_i128();
-    if is_exact { Ok(nanos) } else { Err(Error::invalid("the time is out of range")) }
+/// Reads the first argument, if it is the string of a UUID that RFC 9562 defines.
+#[inline(always)]
+fn uuid_of(call: &Call) -> Result<Option<u128>, Error> {
+    let uuid = call.with_text(0, |text| Ok(Form::Uuid.try_decode(text.as_bytes())))?;
+    Ok(uuid.filter(|&uuid| idgen_binding::is_uuid(uuid)))
+}
+
+#[inline(always)]
+fn optional_form(call: &Call, index: usize) -> Result<Option<Form>, Error> {
+    call.is_string(index).then(|| call.with_text(index, form)).transpose()
+}
+
+/// Reads a time in nanoseconds since 1970.
+fn nanos(call: &Call, index: usize) -> Result<i128, Error> {
+    let nanos = match call.bigint(index) {
+        Some((true, magnitude)) => 0_i128.checked_sub_unsigned(magnitude),
+        Some((false, magnitude)) => magnitude.try_into().ok(),
+        None => None,
+    };
+    nanos.ok_or_else(|| Error::invalid("the time is out of range"))
 }
 
 /// Rounds a time down to milliseconds. The result is exact for every time that a `Date` can hold.
+#[inline(always)]
 fn millis(nanos: i128) -> f64 {
-    nanos.div_euclid(NANOS_PER_MILLI) as f64
+    let split = seconds_and_nanos(nanos);
+    split.map_or(f64::NAN, |(seconds, nanos)| seconds as f64 * 1e3 + f64::from(nanos / 1_000_000))
 }

@@ -1,18 +1,17 @@
 //! The handle of a named sequence.
 
-use idgen_binding::{Run, SequenceHandle, batch_size};
+use idgen_binding::{Error, MAX_BATCH, Run, SequenceHandle, batch_size};
 use napi::Env;
-use napi::bindgen_prelude::{BigInt, Object};
+use napi::bindgen_prelude::{BigInt, Object, ToNapiValue};
 use napi_derive::napi;
 
 use crate::background::promise;
+use crate::direct::{Call, Table, Value};
+use crate::opaque::{Borrowed, Opaque};
 use crate::slot::Slot;
 use crate::value::{Id, Variables, rejection, unsigned};
 
-#[napi]
-pub struct NativeSequence {
-    slot: Slot<SequenceHandle>,
-}
+type NativeSequence = Slot<SequenceHandle>;
 
 #[napi(catch_unwind)]
 pub fn open_sequence(
@@ -24,42 +23,44 @@ pub fn open_sequence(
 ) -> napi::Result<Object<'_>> {
     let first = create_at.map(|first| unsigned("the first number", &first)).transpose();
     let call = SequenceHandle::open(name, store, first.map_err(|error| rejection(*env, error))?);
-    promise(env, call.within(variables.into()), |sequence| NativeSequence {
-        slot: Slot::new(sequence),
-    })
+    promise(env, call.within(variables.into()), |sequence| Opaque(Slot::new(sequence)))
 }
 
-#[napi]
-impl NativeSequence {
-    #[napi(catch_unwind)]
-    pub fn try_take(&self, count: i64) -> Option<Vec<Id>> {
-        let count = batch_size(count).ok().filter(|&count| count > 0)?;
-        self.slot.get().ok()?.try_take(count as u64).map(numbers)
-    }
+#[napi(catch_unwind)]
+pub fn take(env: &Env, sequence: Borrowed<NativeSequence>, count: i64) -> napi::Result<Object<'_>> {
+    sequence.promise(env, |sequence| Ok(sequence.take(batch_size(count)? as u64)), numbers)
+}
 
-    #[napi(catch_unwind)]
-    pub fn try_take_texts(&self, count: i64) -> Option<Vec<String>> {
-        self.slot.get().ok()?.try_take_texts(batch_size(count).ok()?)
-    }
+#[napi(catch_unwind)]
+pub fn take_texts(
+    env: &Env,
+    sequence: Borrowed<NativeSequence>,
+    count: i64,
+) -> napi::Result<Object<'_>> {
+    sequence.promise(env, |sequence| Ok(sequence.take_texts(batch_size(count)?)), |texts| texts)
+}
 
-    #[napi(catch_unwind)]
-    pub fn take<'env>(&self, env: &'env Env, count: i64) -> napi::Result<Object<'env>> {
-        self.slot.promise(env, |sequence| Ok(sequence.take(batch_size(count)? as u64)), numbers)
-    }
+#[napi(catch_unwind)]
+pub fn close_sequence(env: &Env, sequence: Borrowed<NativeSequence>) -> napi::Result<Object<'_>> {
+    sequence.close(env, SequenceHandle::close)
+}
 
-    #[napi(catch_unwind)]
-    pub fn take_texts<'env>(&self, env: &'env Env, count: i64) -> napi::Result<Object<'env>> {
-        self.slot.promise(
-            env,
-            |sequence| Ok(sequence.take_texts(batch_size(count)?)),
-            |texts| texts,
-        )
-    }
+pub(crate) const FUNCTIONS: Table = &[
+    (c"tryTake", |call| from_memory(call, |from, count| from.try_take(count as u64).map(numbers))),
+    (c"tryTakeTexts", |call| from_memory(call, SequenceHandle::try_take_texts)),
+];
 
-    #[napi(catch_unwind)]
-    pub fn close<'env>(&self, env: &'env Env) -> napi::Result<Object<'env>> {
-        self.slot.close(env, SequenceHandle::close)
-    }
+/// Returns what `take` finds in memory, or else null. The call that waits then reports any error.
+fn from_memory<T: ToNapiValue>(
+    call: &Call,
+    take: impl FnOnce(&SequenceHandle, usize) -> Option<Vec<T>>,
+) -> Result<Value, Error> {
+    let sequence: &NativeSequence = call.opaque(0)?;
+    let taken = match call.count(1)? {
+        count @ 1..=MAX_BATCH => sequence.with(|sequence| take(sequence, count)).ok().flatten(),
+        _ => None,
+    };
+    Ok(call.make(taken))
 }
 
 fn numbers(run: Run) -> Vec<Id> {

@@ -34,6 +34,13 @@ impl<T: Clone + Send + 'static> Slot<T> {
         self.handle.borrow().clone().ok_or_else(Error::closed)
     }
 
+    /// Like [`get`](Self::get), without a clone. `call` must not run JavaScript, which could close
+    /// the slot.
+    #[inline(always)]
+    pub(crate) fn with<R>(&self, call: impl FnOnce(&T) -> R) -> Result<R, Error> {
+        self.handle.borrow().as_ref().map(call).ok_or_else(Error::closed)
+    }
+
     /// Starts a call on the handle, as [`promise`] does.
     pub(crate) fn promise<'env, R: Send + 'static, V: ToNapiValue + 'static>(
         &self,

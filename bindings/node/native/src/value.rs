@@ -28,7 +28,7 @@ pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Resu
     guard(call).map_err(exception)
 }
 
-fn exception(error: Error) -> napi::Error<Code> {
+pub(crate) fn exception(error: Error) -> napi::Error<Code> {
     let code = format!("ERR_IDGEN_{}", error.kind.name().to_uppercase());
     napi::Error::new(code, error.message_in(Language::Node))
 }
@@ -43,11 +43,14 @@ pub(crate) fn unsigned<T: TryFrom<u128>>(what: &str, number: &BigInt) -> Result<
     let (is_negative, value, is_exact) = number.get_u128();
     match T::try_from(value) {
         Ok(value) if is_exact && !is_negative => Ok(value),
-        _ => {
-            let bits = size_of::<T>() * 8;
-            Err(Error::invalid(format_args!("{what} must be at least 0 and less than 2^{bits}")))
-        }
+        _ => Err(out_of_range::<T>(what)),
     }
+}
+
+#[cold]
+pub(crate) fn out_of_range<T>(what: &str) -> Error {
+    let bits = size_of::<T>() * 8;
+    Error::invalid(format_args!("{what} must be at least 0 and less than 2^{bits}"))
 }
 
 /// An id as a string or as a `bigint`. napi's own types for these allocate, which doubles the cost.
@@ -57,6 +60,7 @@ pub enum Id {
 }
 
 impl ToNapiValue for Id {
+    #[inline(always)]
     unsafe fn to_napi_value(env: sys::napi_env, id: Self) -> napi::Result<sys::napi_value> {
         // SAFETY: this method has the same contract.
         let value = unsafe {

@@ -8,7 +8,7 @@ export interface Form {
   write(id: bigint): string;
 }
 
-const CROCKFORD = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+export const CROCKFORD = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 export const decimal: Form = { pattern: /^(0|[1-9]\d{0,19})$/, read: BigInt, write: String };
 

@@ -8,7 +8,7 @@
 7
 """
 
-# These modules import `typing` and `re`, which take longer to load than all the rest. They must have no
+# Few programs need these modules, and `typing` takes longer to load than all the rest. They must have no
 # state and no exceptions, because tools such as pyfakefs unload whatever a test has imported.
 # Unlike the keyword `lazy`, this list also works in Python 3.14, on which the Windows build is tested.
 __lazy_modules__ = ["idgen._types", "idgen._values"]
@@ -22,16 +22,20 @@ from idgen._native import (
     Sequence,
     __version__,
     after_restore,
+    is_valid,
     metrics,
     prometheus_metrics,
+    time_of,
     ulid,
+    ulid_at,
     uuid4,
     uuid7,
+    uuid7_at,
     uuid_of_name,
 )
 from idgen._shared import close_all, install, shared
 from idgen._types import Health, Inspection
-from idgen._values import is_valid, parse_typeid, time_of, typeid, ulid_at, uuid7_at
+from idgen._values import parse_typeid, typeid
 
 __all__ = [
     "ClosedError",

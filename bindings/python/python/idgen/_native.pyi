@@ -22,14 +22,17 @@ __all__ = [
     "end_log",
     "flush_log",
     "integers_above",
+    "is_valid",
     "metrics",
     "metrics_with_closed",
     "prometheus_metrics",
     "read_typeid",
-    "time_of_text",
+    "time_of",
     "ulid",
+    "ulid_at",
     "uuid4",
     "uuid7",
+    "uuid7_at",
     "uuid_of_name",
     "write_typeid",
 ]
@@ -475,6 +478,18 @@ def uuid7() -> UUID:
 def ulid() -> str:
     """Returns a ULID string that is greater than the previous one."""
 
+def uuid7_at(time: datetime) -> UUID:
+    """Returns a UUIDv7 with the given time and 74 random bits. Ids within one millisecond are unordered."""
+
+def ulid_at(time: datetime) -> str:
+    """Returns a ULID with the given time and 80 random bits. Ids within one millisecond are unordered."""
+
+def is_valid(id: object, scheme: str = "uuid") -> bool:
+    """Returns whether the value is an id of this scheme. "uuid" accepts versions 1 to 8, and the nil and max UUIDs."""
+
+def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
+    """Returns an id's timestamp, in UTC. You can omit `scheme` for UUIDs, ULIDs and TypeIDs."""
+
 def uuid_of_name(namespace: UUID | str, name: str | bytes, *, version: Literal[3, 5, 8] = 5) -> UUID:
     """Returns a name-based UUID: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256).
 
@@ -501,6 +516,5 @@ def integers_above(least: int, body: object) -> list[int]: ...
 def after_restore() -> None:
     """Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook."""
 
-def read_typeid(text: str, prefix: str | None) -> tuple[str, int]: ...
-def time_of_text(text: str) -> datetime: ...
-def write_typeid(prefix: str, uuid: int) -> str: ...
+def read_typeid(text: str, prefix: str | None) -> tuple[str, UUID]: ...
+def write_typeid(prefix: str, uuid: UUID) -> str: ...

@@ -1,11 +1,11 @@
 """What a whole process shares: a handle for each scheme, and a lease for each pickle."""
 
-# `import idgen` loads this module, so it must not load slow ones such as `typing`.
+# `import idgen` loads this module, so it must not load slow ones such as `threading` or `typing`.
 __lazy_modules__ = ["collections.abc", "idgen._types", "typing"]
 
+import _thread
 import os
 import sys
-import threading
 from collections.abc import Callable
 from typing import Any, overload
 from uuid import UUID
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 handles: dict[str, Ids[Any]] = {}
 # The first handle that was opened for each pickle. It is closed, and only leads to the lease.
 loaded: dict[tuple[object, ...], Any] = {}
-lock = threading.Lock()
+lock = _thread.allocate_lock()
 # `close_all` calls these, because the process may end without its exit handlers.
 before_closing: list[Callable[[], None]] = []
 after_closing: list[Callable[[], None]] = []
@@ -123,7 +123,7 @@ def load[Handle: (Ids[Any], Sequence)](
 def renew_lock() -> None:
     """The thread that held the lock does not exist in a forked child."""
     global lock
-    lock = threading.Lock()
+    lock = _thread.allocate_lock()
 
 
 if sys.platform != "win32":

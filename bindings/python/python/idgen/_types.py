@@ -4,34 +4,21 @@ import os
 import sys
 import time as clock
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from idgen._errors import ClosedError, Error, InvalidError, RefusedError, UnavailableError
+from idgen._errors import InvalidError
 
 if TYPE_CHECKING:
     from idgen._native import Call
 
 
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-MICROSECOND = timedelta(microseconds=1)
 # The shortest and the longest pause of a coroutine that waits, in seconds.
 PAUSES = (0.0005, 0.02)
 # Above this, a JavaScript number is not exact.
 SAFE_INTEGER = (1 << 53) - 1
 ROUNDED = "JavaScript may have rounded this number; send the id as a string"
-
-ERRORS: dict[str, type[Error]] = {
-    "closed": ClosedError,
-    "invalid": InvalidError,
-    "refused": RefusedError,
-    "unavailable": UnavailableError,
-}
-
-
-def error_class(kind: str) -> type[Error]:
-    return ERRORS.get(kind, Error)
 
 
 def allows_json_numbers() -> bool:
@@ -68,40 +55,6 @@ class Health(NamedTuple):
     node: int | None
     reserve: timedelta | None
     """How long generation can continue during a store outage, or None if the store has no reserve."""
-
-
-def inspection(
-    scheme: str,
-    number: int,
-    text: str,
-    nanos: int | None,
-    node: int | None,
-    sequence: int | None,
-    fields: list[tuple[str, int]],
-) -> Inspection:
-    try:
-        time = None if nanos is None else datetime_of(nanos)
-    except InvalidError:
-        time = None
-    return Inspection(scheme, number, text, time, nanos, node, sequence, dict(fields))
-
-
-def datetime_of(nanos: int) -> datetime:
-    try:
-        return EPOCH + nanos // 1000 * MICROSECOND
-    except OverflowError:
-        raise InvalidError(
-            "the time of this id lies beyond the year 9999, so a datetime cannot hold it; "
-            "to get it in nanoseconds, use its scheme's inspect(id).unix_ns"
-        ) from None
-
-
-def unix_ns(time: datetime) -> int:
-    if not isinstance(time, datetime):
-        raise TypeError(f"expected a datetime, not {type(time).__name__}")
-    if time.utcoffset() is None:
-        raise InvalidError(f"{time} has no time zone; add one, such as tzinfo=timezone.utc")
-    return (time - EPOCH) // MICROSECOND * 1000
 
 
 def memory_of(array: Any, bits: int) -> tuple[memoryview, int, bool]:

@@ -52,8 +52,8 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
     let ids = scheme.between(before, after + 1).unwrap().unwrap();
     for (id, name, time) in [(*ids.start(), "old", before), (*ids.end(), "new", after)] {
         let found = scheme.inspect(id).unwrap();
-        assert_eq!((found.scheme.as_str(), found.time), (name, Some(time)));
-        assert_eq!(scheme.parse(&found.text, None), Ok(id));
+        assert_eq!((found.scheme_name(), found.time()), (name, Some(time)));
+        assert_eq!(scheme.parse(&found.text(), None), Ok(id));
         assert_eq!(scheme.time(id), Ok(time));
     }
 }
@@ -87,6 +87,26 @@ fn the_list_of_calls_has_a_name_or_a_reason_for_each_language() {
         for language in ["python", "node", "go", "java", "c"] {
             let has_name = call[language][0].is_string();
             assert!(has_name || call[language]["missing"].is_string(), "{name} in {language}");
+        }
+    }
+}
+
+/// Each case of a benchmark begins with the name of its call, in quotes.
+#[test]
+fn each_call_on_the_list_has_a_benchmark_in_each_language() {
+    let list: Value = serde_json::from_str(include_str!("../../../calls.json")).unwrap();
+    let benchmarks = [
+        ("python", include_str!("../../../python/bench/calls.py")),
+        ("node", include_str!("../../../node/bench/calls.js")),
+        ("go", include_str!("../../../go/bench/calls.go")),
+        ("java", include_str!("../../../java/bench/Calls.java")),
+        ("c", include_str!("../../../c/bench/calls.cpp")),
+    ];
+
+    for (language, source) in benchmarks {
+        for (name, call) in list["calls"].as_object().unwrap() {
+            let is_measured = source.contains(&format!("\"{name}\","));
+            assert_eq!(is_measured, call[language].is_array(), "{name} in {language}");
         }
     }
 }

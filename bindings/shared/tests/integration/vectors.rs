@@ -52,12 +52,12 @@ fn reference_inspections() {
         let id = scheme(&case).parse(text(&case["text"]), None).unwrap();
         assert_eq!(Some(id), number(&case["number"]));
         let found = scheme(&case).inspect(id).unwrap();
-        assert_eq!(found.time, nanos(&case["unix_ms"]));
-        assert_eq!(found.node, number(&case["node"]));
-        assert_eq!(found.sequence, number(&case["sequence"]));
+        assert_eq!(found.time(), nanos(&case["unix_ms"]));
+        assert_eq!(found.node(), number(&case["node"]));
+        assert_eq!(found.sequence(), number(&case["sequence"]));
         let fields = case["fields"].as_array().unwrap().iter();
         let fields = fields.map(|field| (text(&field[0]).to_owned(), number(&field[1]).unwrap()));
-        assert_eq!(found.fields, fields.collect::<Vec<_>>());
+        assert!(found.names().map(|name| name.to_string()).zip(found.values()).eq(fields));
     }
 }
 
@@ -93,7 +93,7 @@ fn reference_invalid_texts() {
     for case in cases("invalid") {
         let error = scheme(&case).parse(text(&case["text"]), None).unwrap_err();
         assert_eq!(error.kind, Kind::Invalid);
-        assert!(!scheme(&case).is_text_valid(text(&case["text"])));
+        assert!(scheme(&case).try_parse(text(&case["text"]).as_bytes(), None).is_none());
     }
 }
 
@@ -102,7 +102,9 @@ fn reference_times_and_validity() {
     for case in cases("inspect") {
         let id = number(&case["number"]).unwrap();
         let scheme = scheme(&case);
-        assert!(scheme.is_valid(id) && scheme.is_text_valid(text(&case["text"])));
+        assert!(
+            scheme.is_valid(id) && scheme.try_parse(text(&case["text"]).as_bytes(), None).is_some()
+        );
         assert_eq!(scheme.time(id).ok(), nanos(&case["unix_ms"]));
 
         let shown_time = if scheme.bits() == 128 { nanos(&case["unix_ms"]) } else { None };

@@ -1,4 +1,4 @@
-"""Compares idgen with the fastest Python libraries: python bench.py [ROUNDS]
+"""Compares idgen with the fastest Python libraries: python generate.py [ROUNDS]
 
 All cases take turns in each round. The figures are medians, in nanoseconds for each id, and include
 the loop or one reading of the clock. "Speed" is the peer's time divided by idgen's.
@@ -28,7 +28,7 @@ CALLS = 100_000
 PACED_CALLS = 50
 ARRAY = 100_000
 
-ids = idgen.Ids(Path(__file__).parents[1] / "roomy.toml", id_type=int)
+ids = idgen.Ids(Path(__file__).parents[2] / "roomy.toml", id_type=int)
 NAMES = {
     "ids": ids,
     "v7_texts": idgen.Ids("uuid-v7", id_type=str),

@@ -1,6 +1,6 @@
 /* Compares idgen with libuuid, and with a snowflake as programs write it: a lock and a clock.
  *
- * usage: bench CONFIGURATION_FILE ROUNDS
+ * usage: generate CONFIGURATION_FILE ROUNDS
  *
  * All cases take turns in each round. The figures are medians, in nanoseconds for each id. */
 #define _DEFAULT_SOURCE
@@ -127,7 +127,7 @@ int main(int count, char **arguments) {
     static double tights[CASES][MOST_ROUNDS], paceds[CASES][MOST_ROUNDS];
     const int rounds = count == 3 ? atoi(arguments[2]) : 0;
     idgen_error error;
-    if (rounds < 1 || rounds > MOST_ROUNDS) return fputs("usage: bench CONFIGURATION_FILE ROUNDS\n", stderr), 2;
+    if (rounds < 1 || rounds > MOST_ROUNDS) return fputs("usage: generate CONFIGURATION_FILE ROUNDS\n", stderr), 2;
     if (idgen_open(arguments[1], NULL, &narrow, &error) || idgen_open("uuid-v4", NULL, &v4, &error) ||
         idgen_open("uuid-v7", NULL, &v7, &error))
         return fprintf(stderr, "%s\n", error.message), 1;

@@ -1,4 +1,4 @@
-// usage: compare.js CONFIGURATION_FILE
+// usage: generate.js CONFIGURATION_FILE
 // Measures idgen beside other libraries, in turns, and prints a table of medians.
 
 import assert from "node:assert/strict";

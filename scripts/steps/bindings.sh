@@ -201,7 +201,7 @@ c_benchmark() {
 
     # Debian's Boost is older than UUIDv7.
     from_conda libboost-headers=1.91
-    run c++ -std=c++23 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -isystem "$programs/../include" \
+    run c++ -std=c++23 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -isystem "${programs%/bin}/include" \
         -o "$scratch/calls" bindings/c/bench/calls.cpp $(pkg-config --cflags --libs idgen uuid)
     allow_new_sequences
     run "$scratch/calls" bindings/roomy.toml

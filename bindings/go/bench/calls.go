@@ -9,6 +9,7 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"time"
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	turn = 5 * time.Millisecond
+	turn = 10 * time.Millisecond
 	keys = "000102030405060708090a0b0c0d0e0f"
 )
 
@@ -45,7 +46,7 @@ type inputs struct {
 	documents                        [samples][]byte
 }
 
-// compareCalls prints the time of every call whose name matches, beside that of its best peer.
+// compareCalls prints the CPU time of every call whose name matches, beside that of its best peer.
 func compareCalls(chosen *regexp.Regexp) {
 	ctx := context.Background()
 	ids := must(idgen.OpenAs[int64](ctx, "roomy"))
@@ -242,16 +243,18 @@ type timings struct {
 // newTimings finds how many calls fill a turn.
 func newTimings(name string, run contender) *timings {
 	t := &timings{name: name, run: run, count: 1}
-	for t.elapsed() < turn {
+	for t.cpuTime() < turn {
 		t.count *= 2
 	}
 	return t
 }
 
-func (t *timings) elapsed() time.Duration {
-	start := time.Now()
+// cpuTime runs one turn. It counts all threads, and so the garbage collector too.
+func (t *timings) cpuTime() time.Duration {
+	runtime.GC() // so that a turn pays only for its own garbage
+	start := processorTime()
 	t.run(t.count)
-	return time.Since(start)
+	return time.Duration(processorTime() - start)
 }
 
 // printRows measures the rows whose calls match. All contenders take turns in each round.
@@ -267,7 +270,7 @@ func printRows(chosen *regexp.Regexp, rows []row) {
 
 	for range *rounds {
 		for _, t := range slices.Concat(all...) {
-			t.nanos = append(t.nanos, float64(t.elapsed())/float64(t.count))
+			t.nanos = append(t.nanos, float64(t.cpuTime())/float64(t.count))
 		}
 	}
 

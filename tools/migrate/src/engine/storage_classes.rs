@@ -18,8 +18,9 @@ pub(crate) trait StorageClasses: Sync {
     /// Returns SQL that reads any value as text. A blob, which is not valid text, becomes a literal.
     fn read_any(&self, column: &str) -> String;
 
-    /// Returns SQL that reads a value as text, and the 16 bytes of a UUID as a literal.
-    fn read_text_or_uuid(&self, column: &str) -> String;
+    /// Like [`read_any`](Self::read_any), but a blob of printable ASCII is read as text too, unless
+    /// it has the 16 bytes of a UUID.
+    fn read_text_or_bytes(&self, column: &str) -> String;
 
     /// Returns a statement that converts UUIDs from text to bytes, in the rows that meet `condition`.
     fn convert_uuids(&self, table: &str, column: &str, condition: &str) -> String;

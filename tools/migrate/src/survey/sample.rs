@@ -244,8 +244,8 @@ pub(super) async fn sample(
     };
 
     let value = match sql.storage_classes() {
-        // The bytes of a UUID are not valid text, and would make the column unreadable.
-        Some(classes) if kind == Kind::Text => classes.read_text_or_uuid("s.v"),
+        // The bytes of a UUID or a hash are not valid text, and would make the column unreadable.
+        Some(classes) if kind == Kind::Text => classes.read_text_or_bytes("s.v"),
         _ => sql.read("s.v", kind),
     };
     let short = if kind == Kind::Integer || is_list(column) {

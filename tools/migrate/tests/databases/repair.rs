@@ -340,12 +340,12 @@ async fn names_and_types_stay_text(engine: Engine) {
     let name = "a';\nDROP TABLE p; --";
     let table = format!("{quote}{name}{quote}");
     let notes = format!(
-        "{}; INSERT INTO {table} VALUES (1, 'x''\nDROP TABLE p; -- x', '4', NULL)",
+        "{}; INSERT INTO {table} VALUES (1, 'x''\nDROP TABLE p; --x', '4', NULL)",
         NOTES.replace("notes", &table)
     );
     let mut site = Site::new(engine, Key::Integer, flakes(), &notes).await;
 
-    let column = format!("{name}.owner_id:owner_type=x'\nDROP TABLE p; -- x");
+    let column = format!("{name}.owner_id:owner_type=x'\nDROP TABLE p; --x");
     let (script, _) = declare_and_repair(&mut site.migration, &column, "spare").await.unwrap();
     site.trial.run(&script).await;
     assert_eq!(site.trial.count(&format!("p, {table} WHERE spare = '4'")).await, 3);

@@ -19,9 +19,12 @@ impl StorageClasses for Sqlite {
         format!("iif(typeof({column}) = 'blob', quote({column}), {text})")
     }
 
-    fn read_text_or_uuid(&self, column: &str) -> String {
+    fn read_text_or_bytes(&self, column: &str) -> String {
         let text = self.read(column, Kind::Text);
-        format!("iif(typeof({column}) = 'blob' AND length({column}) = 16, quote({column}), {text})")
+        // GLOB stops at the first NUL.
+        let is_binary =
+            format!("length({column}) = 16 OR instr({column}, x'00') OR {text} GLOB '*[^ -~]*'");
+        format!("iif(typeof({column}) = 'blob' AND ({is_binary}), quote({column}), {text})")
     }
 
     fn convert_uuids(&self, table: &str, column: &str, condition: &str) -> String {

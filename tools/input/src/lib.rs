@@ -45,6 +45,7 @@ mod doubt;
 mod duckdb;
 mod encoding;
 mod error;
+mod frame;
 mod guard;
 mod head;
 mod header;

@@ -8,6 +8,7 @@ use crate::cells::Separator;
 use crate::doubt::{Doubt, Origin};
 use crate::encoding::lossy;
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
+use crate::frame::Frame;
 use crate::guard;
 use crate::json::{Json, begins_object};
 use crate::log;
@@ -48,16 +49,6 @@ pub(crate) struct Lines {
     pub(crate) has_rows: bool,
     /// See [`Options::exact`].
     is_exact: bool,
-}
-
-/// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
-/// usually have the same text around their ids, and stripping it is much faster than parsing the
-/// line.
-#[derive(Debug)]
-struct Frame {
-    before: String,
-    after: String,
-    form: Option<Form>,
 }
 
 /// What each line of the input contains.
@@ -105,9 +96,7 @@ impl Lines {
                 (is_name && is_certain && line.len() <= MAX_LINE_BYTES).then_some((line, None))
             }
             None => matches!(self.kind, Kind::Ids).then_some((line, None)),
-            Some(Frame { before, after, form }) => {
-                Some((line.strip_prefix(&**before)?.strip_suffix(&**after)?, *form))
-            }
+            Some(frame) => Some((frame.id_in(line)?, frame.form)),
         }
     }
 
@@ -262,6 +251,8 @@ impl Lines {
             && (!(before.contains('/') || id.is_from_link) || begins_object(line))
             && line.rfind(&id.text) == Some(before.len())
             && !after.starts_with(is_word_char);
-        is_clear.then(|| Frame { before: before.into(), after: after.into(), form: id.form })
+
+        let range = before.len()..line.len() - after.len();
+        is_clear.then(|| Frame::new(line, range, begins_object(line), id.form))
     }
 }

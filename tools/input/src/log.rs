@@ -135,9 +135,9 @@ fn push_values<'a>(after_key: &'a str, content: Content, values: &mut Vec<&'a st
     values.push(value);
 
     if content != Content::Times
-        && let Some((_, after_value)) = rest.split_once(value)
+        && let Some(range) = rest.substr_range(value)
     {
-        values.extend(second_item(value.trim_start_matches('['), after_value));
+        values.extend(second_item(value.trim_start_matches('['), &rest[range.end..]));
     }
 }
 
@@ -179,6 +179,12 @@ fn leading_value(rest: &str, content: Content) -> Option<&str> {
         && let Some(time) = unquoted_time(rest)
     {
         return Some(time);
+    }
+
+    // Most values are one word, which the rules below would only confirm.
+    let length = rest.bytes().take_while(|&byte| is_word_char(byte.into())).count();
+    if let None | Some(b' ' | b'"') = rest.as_bytes().get(length) {
+        return Some(&rest[..length]);
     }
 
     // In a number such as 1,234,567 the commas do not end the value.

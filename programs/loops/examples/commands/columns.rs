@@ -33,6 +33,8 @@ print(time.process_time() - start)
 #[derive(Clone, Copy, Debug)]
 enum Ids {
     Snowflakes,
+    /// The same, in JSON Lines instead of CSV.
+    SnowflakesInJson,
     Uuids,
     Nano,
     Stripe,
@@ -50,12 +52,13 @@ enum Task {
     Verify,
 }
 
-const JOBS: [(&str, Ids, Task); 8] = [
+const JOBS: [(&str, Ids, Task); 9] = [
     ("`inspect --scheme snowflake`", Ids::Snowflakes, Task::Time(&["--scheme", "snowflake"])),
     ("`inspect --scheme uuid`, UUIDv7s", Ids::Uuids, Task::Time(&["--scheme", "uuid"])),
     ("`inspect`, UUIDv7s", Ids::Uuids, Task::Time(&[])),
     ("`convert uuid hex`", Ids::Uuids, Task::Hex),
     ("`verify`, beside `count(distinct id)`", Ids::Snowflakes, Task::Verify),
+    ("the same in JSON Lines", Ids::SnowflakesInJson, Task::Verify),
     ("the same for NanoIDs", Ids::Nano, Task::Verify),
     ("the same for Stripe's ids", Ids::Stripe, Task::Verify),
     ("the same for e-mail addresses", Ids::EmailAddresses, Task::Verify),
@@ -70,12 +73,10 @@ struct Round {
 pub(crate) fn print_table(program: &str, folder: &Path, rounds: usize) -> Outcome<()> {
     // Both programs run in the folder, so that no query needs to quote a path.
     let program = fs::canonicalize(program)?;
-    for ids in [Ids::Snowflakes, Ids::Uuids, Ids::Nano, Ids::Stripe, Ids::EmailAddresses] {
-        ids.write_file(folder)?;
-    }
 
     println!("\n| job | idgen | DuckDB | ratio |\n|---|--:|--:|--:|");
     for (name, ids, task) in JOBS {
+        ids.write_file(folder)?;
         let job = Job { program: &program, folder, ids, task };
         let times = (0..rounds).map(|_| job.round()).collect::<Outcome<Vec<_>>>()?;
 
@@ -89,15 +90,28 @@ pub(crate) fn print_table(program: &str, folder: &Path, rounds: usize) -> Outcom
 
 impl Ids {
     fn file_name(self) -> String {
-        format!("{self:?}.csv")
+        format!("{self:?}.{}", if self.is_json() { "jsonl" } else { "csv" })
+    }
+
+    const fn is_json(self) -> bool {
+        matches!(self, Self::SnowflakesInJson)
     }
 
     fn write_file(self, folder: &Path) -> Outcome<()> {
         let mut file = BufWriter::new(File::create(folder.join(self.file_name()))?);
-        writeln!(file, "id,customer,amount")?;
+        if !self.is_json() {
+            writeln!(file, "id,customer,amount")?;
+        }
+
         for row in 0..ROWS {
-            let customer = row * 7_919 % 100_000;
-            writeln!(file, "{},customer{customer},{}.5", self.id(row), row % 1_000)?;
+            let id = self.id(row);
+            let customer = format!("customer{}", row * 7_919 % 100_000);
+            let amount = row % 1_000;
+            if self.is_json() {
+                writeln!(file, r#"{{"id":{id},"customer":"{customer}","amount":{amount}.5}}"#)?;
+            } else {
+                writeln!(file, "{id},{customer},{amount}.5")?;
+            }
         }
         Ok(file.flush()?)
     }
@@ -106,7 +120,9 @@ impl Ids {
         let random = (scattered(row) >> 96) as u64;
         let millis = START_MILLIS + row * STEP_MILLIS + random % STEP_MILLIS;
         match self {
-            Self::Snowflakes => snowflake(millis - SNOWFLAKE_EPOCH_MILLIS, random % 4, row % 3),
+            Self::Snowflakes | Self::SnowflakesInJson => {
+                snowflake(millis - SNOWFLAKE_EPOCH_MILLIS, random % 4, row % 3)
+            }
             Self::Uuids => {
                 let bits = (u128::from(millis) << 80) | (scattered(row) >> 48);
                 Form::Uuid.encode(Scheme::of::<UuidV7>().layout.stamp(bits)).to_string()

@@ -26,7 +26,9 @@ struct Comparison {
     usual: Shape,
 }
 
-const COMPARISONS: [Comparison; 3] = [
+const CSV: Shape = Shape { start: "id,customer,amount\n", row: csv_row, end: "" };
+
+const COMPARISONS: [Comparison; 5] = [
     Comparison {
         name: "`verify`: CSV with line breaks in cells, and without",
         command: "verify --column id",
@@ -42,6 +44,18 @@ const COMPARISONS: [Comparison; 3] = [
             end: "\\.\n",
         },
         usual: Shape { start: "id\tcustomer\tamount\n", row: tabbed_row, end: "" },
+    },
+    Comparison {
+        name: "`verify`: an `INSERT` for each row, and CSV",
+        command: "verify --column id",
+        unusual: Shape { start: "", row: insert_statement, end: "" },
+        usual: CSV,
+    },
+    Comparison {
+        name: "`verify`: a log, and CSV",
+        command: "verify --key id",
+        unusual: Shape { start: "", row: log_line, end: "" },
+        usual: CSV,
     },
     Comparison {
         name: "`convert`: TypeIDs, and the same without a prefix",
@@ -108,6 +122,20 @@ fn address_row(i: u64, gap: char) -> String {
 
 fn tabbed_row(i: u64) -> String {
     format!("{}\tcustomer{i}\t9.5", snowflake(i))
+}
+
+fn csv_row(i: u64) -> String {
+    format!("{},customer{i},9.5", snowflake(i))
+}
+
+fn insert_statement(i: u64) -> String {
+    let id = snowflake(i);
+    format!("INSERT INTO orders (id, customer, amount) VALUES ({id}, 'customer{i}', 9.5);")
+}
+
+fn log_line(i: u64) -> String {
+    let id = snowflake(i);
+    format!("2024-01-01T09:30:00.123Z INFO created order id={id} for customer{i} in 9 ms")
 }
 
 fn base32(i: u64) -> String {

@@ -1,4 +1,4 @@
-//! Splits SQL into tokens, one byte at a time.
+//! Splits SQL into tokens as its bytes arrive.
 
 use crate::error::{MAX_ID_BYTES, MAX_LINE_BYTES};
 
@@ -60,6 +60,14 @@ enum LexerMode {
     Tagged(usize),
 }
 
+/// What the lexer has learnt from the dump so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Context {
+    dialect: Dialect,
+    has_foreign_names: bool,
+    connections: u64,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Lexer {
     state: LexerMode,
@@ -80,6 +88,8 @@ pub(super) struct Lexer {
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
     pub(super) database: String,
+    /// How often `\connect` has changed it.
+    connections: u64,
 }
 
 impl Lexer {
@@ -90,6 +100,27 @@ impl Lexer {
     /// Whether the last token is this keyword.
     pub(super) fn is(&self, keyword: &str) -> bool {
         self.text.eq_ignore_ascii_case(keyword.as_bytes())
+    }
+
+    pub(super) const fn context(&self) -> Context {
+        let &Self { dialect, has_foreign_names, connections, .. } = self;
+        Context { dialect, has_foreign_names, connections }
+    }
+
+    /// Takes the bytes that only continue the current word or string within its line, and returns their
+    /// number. This is faster than a [`step`](Self::step) for each.
+    pub(super) fn continue_token(&mut self, bytes: &[u8]) -> usize {
+        let length = match self.state {
+            LexerMode::Word => bytes.iter().take_while(|byte| byte.is_ascii_alphanumeric()).count(),
+            LexerMode::Quoted(quote) => {
+                memchr::memchr3(quote, b'\\', b'\n', bytes).unwrap_or(bytes.len())
+            }
+            _ => return 0,
+        };
+
+        let room = (MAX_LINE_BYTES + 1).saturating_sub(self.text.len());
+        self.text.extend_from_slice(&bytes[..length.min(room)]);
+        length
     }
 
     /// Returns the token that ends at this byte, if any, and whether the byte is used up. If it is
@@ -235,6 +266,7 @@ impl Lexer {
             let rest = String::from_utf8_lossy(&rest[..rest.len().min(MAX_ID_BYTES)]);
             let name = rest.split_once("dbname=").map_or(&*rest, |(_, name)| name);
             self.database = name.trim_matches([' ', '"', '\'', ';']).into();
+            self.connections += 1;
         }
         LexerMode::Between
     }

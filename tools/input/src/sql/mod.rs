@@ -13,6 +13,7 @@ mod guard;
 mod identity;
 mod kinds;
 mod lexer;
+mod repeated;
 mod routine;
 mod row;
 mod selection;

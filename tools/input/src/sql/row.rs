@@ -90,7 +90,7 @@ impl Row {
             _ if self.cell == b"_binary" && text.len() == 16 => self.cell = hexadecimal(text),
             // A plain string. Drop a character set before it, as in `_utf8mb4'…'`.
             _ if self.cell.is_empty() || self.cell.starts_with(b"_") => {
-                self.cell = text.into();
+                text.clone_into(&mut self.cell);
                 self.is_string = true;
             }
             // A string inside an expression, such as `UUID_TO_BIN('…')`.

@@ -13,6 +13,7 @@ use super::guard::Guard;
 use super::has_word;
 use super::kinds::{BEFORE_NAME, Kind, ROUTINES};
 use super::lexer::{Dialect, Lexer, Token};
+use super::repeated::{Head, Start};
 use super::routine::Routine;
 use super::row::Row;
 use super::selection::Selection;
@@ -134,6 +135,9 @@ pub(crate) struct Dump {
     last_line: u64,
     /// Whether text in another encoding was reported. All that follows is usually such text too.
     is_garbled: bool,
+    /// The number of statements that were parsed from their start.
+    statements: u64,
+    last_head: Option<Head>,
 }
 
 impl Dump {
@@ -162,11 +166,23 @@ impl Dump {
             last_token: None,
             last_line: 0,
             is_garbled: false,
+            statements: 0,
+            last_head: None,
         }
     }
 
     pub(crate) fn feed(&mut self, mut bytes: &[u8], sink: &mut dyn Sink) -> Result<(), Error> {
+        let mut start = None;
         while let &[byte, ref rest @ ..] = bytes {
+            if self.is_before_statement() && byte.is_ascii_alphabetic() {
+                if let Some(length) = self.repeat_head(bytes) {
+                    bytes = &bytes[length..];
+                    start = None;
+                    continue;
+                }
+                start = Some(Start::new(bytes, self.statements, &self.lexer));
+            }
+
             if self.state == Stage::CopyRows && byte != b'\n' {
                 let piece;
                 (piece, bytes) = bytes.split_at(memchr(b'\n', bytes).unwrap_or(bytes.len()));
@@ -190,9 +206,46 @@ impl Dump {
             self.is_after_line = byte == b'\n';
             if self.is_after_line {
                 self.end_line(sink)?;
+                continue;
             }
+
+            if self.state == Stage::Row
+                && let Some(start) = start.take().filter(|_| !self.is_refused)
+            {
+                self.last_head = start.head(bytes, self.statements, &self.lexer, self.row.place);
+            }
+            bytes = &bytes[self.lexer.continue_token(bytes)..];
         }
         Ok(())
+    }
+
+    fn is_before_statement(&self) -> bool {
+        self.state == Stage::Start
+            && self.last_token == Some(Token::Symbol(b';'))
+            && self.lexer.is_between_tokens()
+    }
+
+    /// Begins a row, if the input repeats the head of the last statement. Returns that head's length.
+    fn repeat_head(&mut self, input: &[u8]) -> Option<usize> {
+        let head = self.last_head.as_ref();
+        let head = head.filter(|head| head.begins(input, self.statements, &self.lexer))?;
+        let length = head.bytes.len();
+
+        self.row.place = head.place;
+        self.first_line = self.line;
+        self.is_refused = false;
+        self.state = self.begin_row();
+
+        self.last_token = Some(Token::Symbol(b'('));
+        self.last_line = self.line;
+        self.is_after_line = false;
+        Some(length)
+    }
+
+    fn begin_row(&mut self) -> Stage {
+        self.row.begin(self.line);
+        self.depth = 1;
+        Stage::Row
     }
 
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
@@ -383,11 +436,7 @@ impl Dump {
                 self.refuse_statement("the table has more than the limit of 32,768 columns", sink)
             }
             Stage::Columns { of, is_at_name } => self.in_columns(of, is_at_name, token),
-            Stage::Rows if token == Token::Symbol(b'(') => {
-                self.row.begin(self.line);
-                self.depth = 1;
-                Stage::Row
-            }
+            Stage::Rows if token == Token::Symbol(b'(') => self.begin_row(),
             Stage::Rows if token == Token::Symbol(b',') || is("row") => Stage::Rows,
             // pg_dump writes OVERRIDING SYSTEM VALUE VALUES.
             Stage::Rows if is("values") && self.last_token == Some(Token::Word) => Stage::Rows,
@@ -487,6 +536,7 @@ impl Dump {
 
     /// Forgets the last statement, and returns the state before the table's name in an `INSERT`.
     fn begin_insert(&mut self) -> Stage {
+        self.statements += 1;
         self.table.clear();
         self.columns.clear();
         self.definition = Definition::default();

@@ -54,6 +54,12 @@ pub fn certain_times_in(
     let mut texts = earlier.to_vec();
     texts.extend(ids.iter().map(|id| Text { id, form }));
 
+    if let [format] = formats
+        && let Some(times) = guesser.continued_times(format, &texts[earlier.len()..])
+    {
+        return Some(times);
+    }
+
     let guesses = guesser.guess_each_time(&texts);
     let mut times = Vec::with_capacity(guesses.len());
     for guess in &guesses {

@@ -8,6 +8,7 @@
 //! that others copy loses a part of its probability, and a recent reading in one of idgen's schemes is
 //! a rival however improbable it is.
 
+use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 use std::ptr;
 
@@ -42,7 +43,8 @@ pub struct CertainTime {
 pub(crate) struct Dominant<'g> {
     matcher: &'g Matcher<'static>,
     form: Form,
-    /// The formats in which a recent reading is always a rival, each with its recent ids.
+    /// The formats in which a recent reading is always a rival, each with its recent ids. The formats
+    /// with the greatest ids come first.
     ours: Vec<(&'g Matcher<'static>, RangeInclusive<u128>)>,
     now: UnixTime,
 }
@@ -59,10 +61,22 @@ impl<'g> Dominant<'g> {
         if origin.format.habits.is_copied {
             return None;
         }
+        Self::new(origin.format, form, matchers, now)
+    }
 
-        let matcher = matchers.iter().find(|matcher| ptr::eq(matcher.format, origin.format))?;
+    /// Takes a format and a text form as dominant.
+    pub(crate) fn new(
+        format: &Format,
+        form: Form,
+        matchers: &'g [Matcher<'static>],
+        now: UnixTime,
+    ) -> Option<Self> {
+        let matcher = matchers.iter().find(|matcher| ptr::eq(matcher.format, format))?;
+
         let ours = matchers.iter().filter(|matcher| matcher.format.habits.is_ours);
-        let ours = ours.filter_map(|matcher| Some((matcher, matcher.recent_words(now)?))).collect();
+        let mut ours: Vec<_> =
+            ours.filter_map(|matcher| Some((matcher, matcher.recent_words(now)?))).collect();
+        ours.sort_by_key(|(_, words)| Reverse(*words.end()));
         Some(Self { matcher, form, ours, now })
     }
 
@@ -86,9 +100,10 @@ impl<'g> Dominant<'g> {
     /// Whether one of idgen's schemes may date the id to the recent past.
     fn may_be_recent(&self, id: &Candidate<'_>) -> bool {
         for spelled in id.words.iter() {
-            for (matcher, words) in &self.ours {
-                // Comparing integers is much quicker than computing times.
-                if words.contains(&spelled.word) && id.may_be_recent(matcher, self.now) {
+            // Comparing integers is much quicker than computing times.
+            let high = self.ours.iter().take_while(|(_, words)| spelled.word <= *words.end());
+            for (matcher, words) in high {
+                if spelled.word >= *words.start() && id.may_be_recent(matcher, self.now) {
                     return true;
                 }
             }

@@ -7,6 +7,7 @@
 use std::{mem, ptr};
 
 use idgen_core::UnixTime;
+use idgen_core::text::Form;
 
 use crate::dominant::{CertainTime, Dominant};
 use crate::format::Format;
@@ -14,7 +15,7 @@ use crate::java::JAVA;
 use crate::known::{find, formats};
 use crate::matcher::Matcher;
 use crate::member::Member;
-use crate::reading::Reading;
+use crate::reading::{Candidate, Reading};
 use crate::set::{self, Origins};
 use crate::spelling::{Spelling, Text};
 use crate::verdict::{Certainty, LIKELY, Verdict};
@@ -123,6 +124,22 @@ impl Guesser {
         }
         allow_for_product_codes(texts, &mut guesses, Guess::readings_mut);
         guesses
+    }
+
+    /// Returns the times of ids that continue a set whose format was [certain](Guess::Certain), without
+    /// weighing the formats again.
+    ///
+    /// That is safe for UUIDv7, whose version and a plausible time identify it. Returns `None` for any
+    /// other format, and if some id has another version, an implausible time or a rival.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn continued_times(&self, format: &Format, texts: &[Text<'_>]) -> Option<Vec<UnixTime>> {
+        if format.name() != "uuid-v7" {
+            return None;
+        }
+
+        let dominant = Dominant::new(format, Form::Uuid, &self.matchers, self.now)?;
+        texts.iter().map(|text| Some(dominant.time_of(&Candidate::new(*text))?.time)).collect()
     }
 
     /// The most probable format of a set; `None` if no format fits any of its ids.

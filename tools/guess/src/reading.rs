@@ -210,7 +210,7 @@ impl<'t> Candidate<'t> {
 
     /// Whether the text may be a recent id of this format. It is much quicker than a reading.
     pub(crate) fn may_be_recent(&self, matcher: &Matcher<'_>, now: UnixTime) -> bool {
-        let words = self.words.iter().filter(|spelled| matcher.fits(spelled.word, spelled.width));
+        let words = self.words.iter().filter(|spelled| matcher.accepts(spelled));
         let mut times = words.filter_map(|spelled| matcher.time(spelled.word));
         times.any(|time| matcher.format.habits.is_recent(time, now))
     }

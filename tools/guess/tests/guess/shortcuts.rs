@@ -8,7 +8,7 @@ use idgen_guess::{
 };
 
 use crate::samples::{PRIVATE, PUBLIC, Random, UNKNOWN};
-use crate::{NOW, texts};
+use crate::{NOW, guessed_times, texts};
 
 /// In 2022, many of the simulated ids are from the future.
 const EARLIER: UnixTime = UnixTime::from_seconds(1_650_000_000);
@@ -59,6 +59,24 @@ fn a_skipped_ranking_would_give_the_same_time() {
         }
     }
     assert!(skipped.contains(&"uuid-v7") && skipped.contains(&"twitter"), "{skipped:?}");
+}
+
+#[test]
+fn a_set_of_uuids_is_continued_only_by_ids_that_a_guess_would_date_alike() {
+    let guesser = Guesser::at(NOW);
+    let mut random = Random::new(211);
+
+    let mut continued = Vec::new();
+    for system in PUBLIC.iter().chain(PRIVATE).chain(UNKNOWN) {
+        let ids = random.set(system, 40);
+        for format in formats() {
+            if let Some(times) = guesser.continued_times(format, &texts(&ids)) {
+                assert_eq!(guessed_times(&ids), Vec::from_iter(times.into_iter().map(Some)));
+                continued.push((system.0, format.name()));
+            }
+        }
+    }
+    assert_eq!(continued, [("uuid-v7", "uuid-v7")]);
 }
 
 #[test]

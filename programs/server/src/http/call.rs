@@ -120,6 +120,10 @@ impl Call {
         matches!(self.head.method, Method::HEAD | Method::OPTIONS)
     }
 
+    pub(super) fn path(&self) -> &str {
+        self.head.uri.path()
+    }
+
     pub(super) fn accepts_only_json(&self) -> bool {
         self.head.headers.get(ACCEPT).is_some_and(|accepted| accepted == "application/json")
     }

@@ -1,5 +1,7 @@
 //! The routes `/v1/ids` and `/v1/generators`.
 
+use axum::extract::Request;
+use axum::http::Method;
 use idgen::clock::{Clock, SystemClock};
 use idgen::text::Form;
 use idgen::{Recipe, Scheme};
@@ -10,6 +12,23 @@ use super::call::{self, Call, Format, Name};
 use crate::config::MAX_ID_BYTES;
 use crate::data::{self, USUAL_PARAMETERS};
 use crate::refusal::Reason;
+
+/// What precedes a namespace in the path.
+const NAMED: &str = "/v1/ids/";
+
+/// Whether this is a `GET` or `POST` for ids whose path needs no decoding.
+pub(super) fn is_plain_request(request: &Request) -> bool {
+    let is_plain = |name: &str| !name.is_empty() && !name.contains(['/', '%']);
+    let path = request.uri().path();
+    matches!(*request.method(), Method::GET | Method::POST)
+        && (path == "/v1/ids" || path.strip_prefix(NAMED).is_some_and(is_plain))
+}
+
+/// Answers a [plain request](is_plain_request).
+pub(super) async fn plain(call: &Call) -> Answer {
+    let named = call.path().strip_prefix(NAMED);
+    batch(call, named.unwrap_or_else(|| call.service.generators.default_namespace())).await
+}
 
 pub(super) async fn by_default(call: Call) -> Answer {
     batch(&call, call.service.generators.default_namespace()).await

@@ -148,7 +148,13 @@ impl Http {
     }
 
     async fn route(&self, request: Request<Body>) -> Response {
-        let Ok(response) = self.router.clone().call(request).await;
+        // The router would take a quarter of the work for a single id.
+        let response = if ids::is_plain_request(&request) {
+            let call = Call::new(&self.service, request.into_parts().0);
+            ids::plain(&call).await.into_response()
+        } else {
+            self.router.clone().call(request).await.into_response()
+        };
         answer::within_memory(response, &self.service).await.into_response()
     }
 

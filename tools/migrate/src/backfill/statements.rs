@@ -1,9 +1,12 @@
 //! Builds the SQL of the backfill. Workers run these statements, and the plan displays them.
 
+use serde_json::Value as Json;
+
 use super::rows::{self, OLD_ID};
 use crate::Error;
 use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, keeps_value_condition};
 use crate::schema::{Column, Plan, ROOT};
+use crate::session::Row;
 use crate::store;
 
 /// A query that selects a chunk's rows in order, and the layout of its result.
@@ -15,6 +18,34 @@ pub(super) struct Reading {
     /// The index of the result column that locates the row for the update, such as SQLite's rowid.
     /// `None` if the update finds the row by its old id.
     pub(super) locator: Option<usize>,
+}
+
+/// The parameter of [`assign_statement`]: each row of a chunk, with its new id.
+pub(super) struct Pairs {
+    /// As in [`Reading`].
+    locator: Option<usize>,
+    /// The members of a JSON object or list, each followed by a comma.
+    members: String,
+}
+
+impl Pairs {
+    pub(super) const fn new(locator: Option<usize>) -> Self {
+        Self { locator, members: String::new() }
+    }
+
+    /// Adds a row. Only the old id can contain characters that JSON must escape.
+    pub(super) fn push(&mut self, row: &Row, old: String, new: &str) -> Result<(), Error> {
+        match self.locator {
+            Some(column) => self.members.extend(["\"", &row.text(column)?, "\":\"", new, "\","]),
+            None => self.members.extend(["[", &Json::String(old).to_string(), ",\"", new, "\"],"]),
+        }
+        Ok(())
+    }
+
+    pub(super) fn into_json(self) -> String {
+        let members = self.members.trim_end_matches(',');
+        if self.locator.is_some() { format!("{{{members}}}") } else { format!("[{members}]") }
+    }
 }
 
 /// Returns SQL that selects all rows without a new id, in the order that their new ids will have.

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::Value as Json;
-
 use super::lag::{LagTimer, worst_lag};
+use super::statements::Pairs;
 use super::{Pass, digest, rows, statements};
 use crate::engine::{between, dialect};
 use crate::pace::Pace;
@@ -227,24 +226,16 @@ async fn assign_new_ids(
 
     // Compute the id of each row, in the order in which the chunk was planned.
     let mut slots = Slots::from(chunk.start);
-    let mut pairs = Vec::new();
+    let mut pairs = Pairs::new(reading.locator);
     let mut sum = 0_i64;
     let mut last = None;
     let mut each = |row: Row| {
         let slot = slots.next(rows::earliest_position(plan, lanes, source.as_ref(), &row)?);
         let old = row.text(rows::OLD_ID)?;
-        let new = lanes.scheme().format(lanes.backfilled(slot)?).to_string();
+        let new = lanes.scheme().format(lanes.backfilled(slot)?);
         sum = sum.wrapping_add(digest(&old, &new));
         last = Some(slot);
-
-        // The UPDATE finds the row by a locator from the query if there is one, or else by its old
-        // id.
-        let locator = match reading.locator {
-            Some(column) => row.text(column)?,
-            None => old,
-        };
-        pairs.push(Json::Array(vec![Json::String(locator), Json::String(new)]));
-        Ok(())
+        pairs.push(&row, old, &new)
     };
 
     // Some engines send the whole chunk aggregated into one row, which must be unpacked.
@@ -266,12 +257,9 @@ async fn assign_new_ids(
     // Write all ids with one statement.
     chunk.filled = 0;
     chunk.digest = sum;
-    if !pairs.is_empty() {
+    if last.is_some() {
         let statement = statements::assign_statement(plan);
-        // A generic serialiser would be compiled as part of this crate, and be slow in debug
-        // builds. `Json::to_string` is compiled in serde_json, which every profile optimises.
-        let pairs = Json::Array(pairs).to_string();
-        chunk.filled = row_count(session.execute(&statement, &[pairs.into()]).await?);
+        chunk.filled = row_count(session.execute(&statement, &[pairs.into_json().into()]).await?);
     }
     Ok(())
 }

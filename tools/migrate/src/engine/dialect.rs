@@ -169,9 +169,9 @@ pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
     /// Returns SQL that writes new ids into the column `new` of the migrated table, where that
     /// column is NULL.
     ///
-    /// The statement's only parameter is a JSON list of pairs of strings. The first string
-    /// identifies a row, by [`Facts::row_locator`] or by its old id. The second string is
-    /// the row's new id.
+    /// The statement's only parameter is JSON, in which all ids are strings. If the engine has a
+    /// [`Facts::row_locator`], it is an object that maps each locator to a new id. Otherwise it is a
+    /// list of pairs of an old and a new id.
     fn assign(&self, plan: &Plan, new: &Column) -> String;
 
     /// Returns an UPDATE that copies new ids from the migrated table into a referring table. It

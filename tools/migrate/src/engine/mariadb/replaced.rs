@@ -22,6 +22,9 @@ use super::{Dialect, MariaDb};
 use crate::engine::{Side, conditions};
 use crate::schema::{Plan, ROOT};
 
+/// An SQL condition: the insert trigger has left a claim in this session.
+pub(super) const HAS_CLAIM: &str = "@idgen_kept IS NOT NULL";
+
 /// Returns trigger code that gives an inserted row the new id of the row that has its old id, so that
 /// REPLACE keeps that id. Any other INSERT conflicts with that row anyway.
 pub(super) fn keep_new_id(plan: &Plan) -> String {
@@ -85,7 +88,7 @@ pub(super) fn refuse_stale_claim(plan: &Plan) -> String {
     let new_claim = claim(plan, &format!("OLD.{}", MariaDb.quote(&key.new)));
     format!(
         "\
-IF @idgen_kept IS NOT NULL AND IF(@idgen_kept = {new_claim}, NOT (OLD.{old} <=> @idgen_kept_for), @idgen_kept_old = {old_claim}) THEN
+IF {HAS_CLAIM} AND IF(@idgen_kept = {new_claim}, NOT (OLD.{old} <=> @idgen_kept_for), @idgen_kept_old = {old_claim}) THEN
 SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT = 'Record has changed since last read in table; try restarting transaction';
 END IF;
 "

@@ -167,6 +167,14 @@ pub(super) fn last_triggers(
     create(plan, lanes, table, Stage::Swapped, OUTLIVES_COLUMNS)
 }
 
+/// Skips `code` for an update that gives a row its first new id. The server's overhead for each
+/// statement of a trigger would otherwise be a third of the backfill's time.
+fn unless_backfill(plan: &Plan, code: &str) -> String {
+    let new = MariaDb.quote(&plan.key().new);
+    let has_claim = replaced::HAS_CLAIM;
+    format!("IF OLD.{new} IS NOT NULL OR NEW.{new} IS NULL OR {has_claim} THEN\n{code}END IF;\n")
+}
+
 /// Returns the statements that create or replace a table's triggers. The body of each trigger
 /// begins with `declarations`.
 fn create(
@@ -181,8 +189,8 @@ fn create(
     let mut update = declarations.to_owned();
     if table == ROOT {
         insert += &insert_key(plan, lanes, stage)?;
-        update += &replaced::refuse_stale_claim(plan);
-        update += &update_key(plan, lanes, stage)?;
+        let code = replaced::refuse_stale_claim(plan) + &update_key(plan, lanes, stage)?;
+        update += &if stage == Stage::Filling { unless_backfill(plan, &code) } else { code };
     }
     for carrier in plan.carriers.iter().skip(1).filter(|carrier| carrier.table == table) {
         let code = reference_code(plan, lanes, carrier, stage);

@@ -164,10 +164,9 @@ impl Dialect for Sqlite {
         let to = self.table(plan, ROOT);
         let new_name = self.quote(&new.name);
         format!(
-            "UPDATE {to} AS t SET {new_name} = v.n \
-             FROM (SELECT CAST((e.value ->> 0) AS INTEGER) AS o, {new_id} AS n FROM json_each(?) AS e) AS v \
-             WHERE t.rowid = v.o AND t.{new_name} IS NULL",
-            new_id = self.write("(e.value ->> 1)", new),
+            "UPDATE {to} AS t SET {new_name} = {new_id} FROM json_each(?) AS e \
+             WHERE t.rowid = CAST(e.key AS INTEGER) AND t.{new_name} IS NULL",
+            new_id = self.write("e.value", new),
         )
     }
 

@@ -335,9 +335,12 @@ impl Prepare {
             }
         }
 
-        // A declared reference can link further tables, so the order is known only after those answers.
-        if self.obstacles.iter().all(|obstacle| obstacle.answer != Some(AnswerKind::Column)) {
-            obstacles.extend(order_of_conflicting(&new_plans(&self.members)).as_deref().map(firm));
+        if let Some(mut order) = order_of_conflicting(&new_plans(&self.members)) {
+            if self.obstacles.iter().any(|obstacle| obstacle.answer == Some(AnswerKind::Column)) {
+                order += "; a declared reference can change this order, so answer the questions \
+                    about columns and plan again before you start";
+            }
+            obstacles.push(firm(&order));
         }
         Ok(obstacles)
     }

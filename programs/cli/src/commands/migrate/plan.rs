@@ -157,6 +157,9 @@ async fn show_rollout(address: &str, arguments: &PlanArguments) -> Result<(), Fa
         let next = match (count, open.len()) {
             (0, 0) => "Next, run `idgen migrate prepare` with the same arguments",
             (0, _) => "Remove what stops the migration, and run this command again",
+            (count, all) if count < all => {
+                "Replace each \"?\", remove what else stops the migration, and run this command again"
+            }
             _ => "Replace each \"?\", and run `idgen migrate prepare` with the same arguments",
         };
         exit::note(&format!("{} has {}. {next}", path.display(), counted(count, "open question")));

@@ -282,8 +282,13 @@ fn tables_that_cannot_migrate_side_by_side_get_an_order() {
     let teams = "CREATE TABLE teams (id INT PRIMARY KEY); CREATE TABLE tags (id INT PRIMARY KEY)";
     let operator = Operator::on_sqlite(&format!("{}; {teams}; {members}", users(20)));
 
-    operator.write("");
+    // The order does not wait for the answers about columns.
     let order = "prepare, deploy and finish first users and tags, then teams";
+    operator.database.run("CREATE TABLE posts (user_id INT); INSERT INTO posts VALUES (1), (2)");
+    operator.run("plan users teams tags --to uuid-v7", 0, &[order, "can change this order"]);
+    operator.database.run("DROP TABLE posts");
+
+    operator.write("");
     operator.run("prepare users teams tags --to uuid-v7", 1, &["the table members", order]);
     assert_eq!(operator.database.output("status", 0), "");
 

@@ -99,6 +99,17 @@ pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Err
 /// # Errors
 /// If a store is unavailable, or `to` has received this move before and has moved on since.
 pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
+    prepare_for(from, to, false)
+}
+
+/// Like [`prepare`]. `is_same_fleet` says that `to` already has the identity of the fleet that moves, so
+/// that a backup in it can only lack sequences that `from` knows about.
+#[doc(hidden)]
+pub fn prepare_for(
+    from: &dyn SequenceStore,
+    to: &dyn SequenceStore,
+    is_same_fleet: bool,
+) -> Result<(), Error> {
     let source_store_record = History::from_entry(&from.read(STORE_KEY)?)?;
 
     update(to, STORE_KEY, TIMEOUT, |entry| {
@@ -113,6 +124,8 @@ pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), E
             (Some(old), _) if old.is_sealed() => false,
             // The target was filled from a backup of the source. The move brings all that it lacks.
             (Some(old), Some(source)) if is_restored_backup_of(&old, source, to, entry) => false,
+            // The same, but an operator has recovered the source since the backup.
+            (Some(old), Some(_)) if is_same_fleet && is_restored(&old, to, entry) => false,
             (Some(old), _) => old.loss(to, entry).is_some(),
             // A damaged or removed record is a loss. A store that never had one is new.
             (None, _) => has_existed(entry),
@@ -435,9 +448,13 @@ fn is_restored_backup_of(
 /// Whether the target's record was restored from a backup, and an operator has set the source above
 /// all its numbers.
 fn is_superseded(target: &Record, source: &Record, to: &dyn SequenceStore, entry: &Entry) -> bool {
-    matches!(target.history.loss(to, entry), Some(Loss::Restored | Loss::Rewound))
+    is_restored(&target.history, to, entry)
         && source.history.by_operator
         && target.next <= source.first
+}
+
+fn is_restored(target: &History, to: &dyn SequenceStore, entry: &Entry) -> bool {
+    matches!(target.loss(to, entry), Some(Loss::Restored | Loss::Rewound))
 }
 
 /// Whether a move has copied `source` into the target's record.

@@ -133,10 +133,14 @@ impl RemoteStore {
             fleet::terms(&*records)?.window.filter(|&window| window > default_window);
         terms.window = terms.window.max(recorded_window).max(records.named_terms().window);
 
+        // Once the move has begun, the target's identity may have come from the move itself.
+        let Fleet { id, door, .. } = self.client.fleet()?;
+        let is_same_fleet = door == Door::Open && id.is_some() && id == records.fleet()?.id;
+
         // `run` moves the node ids, and calls the closure unless the move is already complete.
         let mut copied = None;
         let node_ids = moving::run(&*records, &self.client, || {
-            sequences::prepare(source, target).map_err(failed)?;
+            sequences::prepare_for(source, target, is_same_fleet).map_err(failed)?;
             sequences::seal(source).map_err(failed)?;
             copied = Some(sequences::copy(source, target).map_err(failed)?);
             Ok::<_, StoreError>(())

@@ -238,7 +238,9 @@ pub(super) fn outcome(
                 "  id generation waits once for this loss; if the store was restored again since, \
                  run the recovery again\n"
             }
-            None => "  new windows start after any that the store may have lost\n",
+            None => {
+                "  id generation pauses until any windows that the store may have lost have ended\n"
+            }
         };
     }
     if let Some(window) = recovery.window() {

@@ -248,6 +248,20 @@ fn a_fleet_moves_into_a_dump_of_its_store() {
     machine.ok(&format!("generate --store {moved}"));
 }
 
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn a_dump_from_before_a_recovery_raises_no_question_after_a_move() {
+    let machine = Machine::new();
+    let (copy, store) = dumped(&machine, "recovered");
+    let answers = "--issued orders=5 --none-missing --same-server --yes";
+    machine.ok(&format!("store recover --store {store} {answers}"));
+
+    let recover = format!("store recover --store {copy} --from {store} --move");
+    let moved = deployed(&machine.ok(&recover));
+    machine.ok(&format!("sequence create other --store {moved}"));
+    assert!(machine.ok(&recover).contains("has already moved here"));
+}
+
 fn on_redis() -> (Machine, Redis, String) {
     let (machine, redis) = (Machine::new(), Redis::start());
     let sequence = format!("sequence --store {}", machine.init(&redis.address()));

@@ -1,7 +1,7 @@
 //! The operator's commands, which an app adds to its own command line.
 
 use std::error::Error;
-use std::fmt::{Debug, Display};
+use std::fmt::{self, Debug, Display};
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
@@ -107,13 +107,34 @@ enum Fact {
     SwappedIsFinal,
 }
 
+/// An error whose `Debug` form is its message, because that is the form that `main` prints.
+struct Message(Failure);
+
+impl Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(self, f)
+    }
+}
+
+impl Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Display::fmt(&self.0, f)
+    }
+}
+
+impl Error for Message {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        self.0.source()
+    }
+}
+
 impl Commands {
     /// Runs the command, and prints its progress and the resulting phase on standard output. `old`
     /// and `new` are the generators that the app passes to [`Dual::connect`].
     ///
     /// # Errors
-    /// Returns the error of the [`Operator`]'s call. Also fails if the step to `contracted` is not
-    /// confirmed on a terminal or by `--yes`.
+    /// Fails if the [`Operator`]'s call does, or if the step to `contracted` is not confirmed on a
+    /// terminal or by `--yes`. The error prints its advice even if `main` returns it.
     pub fn run<A, B, O, N, S>(
         self,
         old: impl Source<A, Id = O>,
@@ -127,6 +148,7 @@ impl Commands {
     {
         let sleep = |duration| async move { SystemClock.wait(duration) };
         finish(self.perform(old, new, &mut Blocking(store), Waiting::Blocks, sleep))
+            .map_err(|error| Message(error).into())
     }
 
     /// Runs the command like [`run`](Self::run), but on an async store. `sleep` is your runtime's
@@ -147,7 +169,8 @@ impl Commands {
         S: AsyncBackfillStore<O, N, Error: Debug + Display + Send + Sync + 'static>,
         F: Future<Output = ()>,
     {
-        self.perform(old, new, store, Waiting::Yields, sleep).await
+        let done = self.perform(old, new, store, Waiting::Yields, sleep).await;
+        done.map_err(|error| Message(error).into())
     }
 
     async fn perform<A, B, O, N, S, F>(
@@ -233,10 +256,14 @@ fn outlook(record: PhaseRecord) -> String {
         return format!("run `advance {phase}` to wait until all instances follow it");
     }
 
-    match STOPS.into_iter().find(|stop| *stop > phase) {
-        Some(stop) if !record.is_final() => format!("the next stop is `advance {stop}`"),
-        _ => "the migration is finished".into(),
-    }
+    let Some(next) = STOPS.into_iter().find(|stop| *stop > phase && !record.is_final()) else {
+        return "the migration is finished".into();
+    };
+
+    // The record does not say in which direction the migration was moving.
+    let is_stop = phase == Phase::Planned || STOPS.contains(&phase);
+    let back = if is_stop { "" } else { ", unless you have a `rollback` to repeat" };
+    format!("the next stop is `advance {next}`{back}")
 }
 
 /// Returns a function that prints each event, but a page only now and then.

@@ -26,7 +26,7 @@ pub enum BackfillError<E> {
         /// The record's location, formatted with `Debug`.
         record: String,
     },
-    /// A pass before `reading-new` found a reference with only a new id. An instance in `expanded`,
+    /// A pass before `reading-new` found a reference with only a new id. An instance before `dual-write`,
     /// or a job without `Dual`, may have cleared it. But it is valid if the app was in `swapped` or
     /// later, and then skipped the passes of a rollback or lost its phase record. The reference is
     /// unchanged, and its target has both ids.
@@ -101,10 +101,10 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
             Self::LoneNewId { reference } => write!(
                 f,
                 "the reference {reference} has only a new id. If the phase record was created again \
-                 or restored, delete it and import the real phase. Otherwise write the reference \
-                 again with `set_reference`, or erase its new id if it was cleared. Declare \
-                 `LoneNewIdsWereCleared` only if the app never reached swapped, or left it with \
-                 its clean passes, or valid references are lost"
+                 or restored, delete it and import the real phase. Otherwise the app has usually cleared \
+                 the reference. Declare `LoneNewIdsWereCleared` in this phase, but only if the app \
+                 never reached swapped or has left it by `rollback`; a false declaration loses \
+                 valid references. In doubt, write the reference again with `set_reference`"
             ),
             Self::Incomplete { entry } => write!(
                 f,
@@ -116,11 +116,11 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                 "references without a target and without a new id read as cleared after swapped, \
                  and the pass found {count}, such as {reference}; check that the store looks for \
                  their targets among the right records. Set max-dangling to {count} only if those \
-                 targets were deleted, or the references are lost"
+                 targets were deleted; otherwise the references are lost"
             ),
             Self::NothingRead => f.write_str(
                 "the pass read no record; check that `page` reads the app's table or key prefix. \
-                 Declare `StoreIsEmpty` only if the app has no records, or their references are lost",
+                 Declare `StoreIsEmpty` only if the app has no records; otherwise their references are lost",
             ),
             Self::WrongCount { lookups, answers } => write!(
                 f,

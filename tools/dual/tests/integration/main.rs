@@ -5,6 +5,8 @@
 mod advance;
 mod backfill;
 mod batches;
+#[cfg(feature = "commands")]
+mod commands;
 mod faults;
 mod following;
 mod ids;

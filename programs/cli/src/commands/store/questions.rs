@@ -143,13 +143,17 @@ impl OpenQuestions {
             .tip(format!("run the command on a terminal, or answer with these flags{confirmation}"))
     }
 
-    /// Returns the failure of a recovery that has done all but allow new sequences.
-    pub(super) fn remainder(self, command: &str) -> Failure {
+    /// Returns the failure of a recovery that has done all but allow new sequences. `recover` and
+    /// `confirm` are commands.
+    pub(super) fn remainder(self, recover: &str, confirm: &str) -> Failure {
         Failure::data(format!(
             "programs cannot create sequences yet, because this question is open:{}",
             self.0
         ))
-        .tip(format!("answer it in another run of {command}"))
+        .tip(format!(
+            "answer it in another run of {recover}, which pauses ids again; if no sequence is \
+             missing, {confirm} needs no pause"
+        ))
     }
 
     fn add(&mut self, question: &str, flags: &[(&str, &str)]) {

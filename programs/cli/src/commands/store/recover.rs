@@ -419,7 +419,8 @@ impl Session<'_> {
         if site.checked(survey(&*site.store))?.loss.is_some() {
             let mut open = OpenQuestions::default();
             open.add_missing(&self.diagnosis);
-            return Err(open.remainder(&site.command(&Remedy::Recover)));
+            let [recover, confirm] = [Remedy::Recover, Remedy::Confirm].map(|it| site.command(&it));
+            return Err(open.remainder(&recover, &confirm));
         }
         Ok(())
     }

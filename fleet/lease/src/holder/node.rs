@@ -20,7 +20,7 @@ use super::rest::Activity;
 use super::switch::{HasLine, SwitchGuard};
 use crate::process::lock;
 use crate::rules::grant::{Reach, Refusal};
-use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
+use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, Realm, Store, StoreError};
 
 /// The greatest factor by which an [`Interval::Count`] may grow.
 const MAX_INTERVAL_GROWTH: u64 = 64;
@@ -167,6 +167,7 @@ impl LeasedNode {
             Event::Failed { error } => announce_failure(error),
             event => lease.report(&event),
         };
+        check_predecessor(lease)?;
         let mut hold = generators.acquire_block(lease, &lease.store, &lease.realm, &events)?;
         request.check_not_ended()?;
         recall_deployed_layout(lease)?;
@@ -464,6 +465,31 @@ fn past_end_error(line: &dyn Windowed, ask: Ask) -> WindowError {
         end: ask.from.saturating_add(ask.length),
         last: line.last_tick(),
     }
+}
+
+/// Refuses a successor that was planned for other old ids than the store has issued under that name.
+/// Its ids could repeat those.
+fn check_predecessor(lease: &Lease) -> Result<(), StoreError> {
+    let Some(succession) = &lease.configured_succession else { return Ok(()) };
+    let old = succession.predecessor().scheme;
+
+    // Any other error either concerns only the old namespace, or also stops the lease.
+    let Err(StoreError::Foreign { namespace, theirs, ours, path }) =
+        lease.store.nodes(&Realm::of(old))
+    else {
+        return Ok(());
+    };
+    // Flags of the command lead to a namespace that is named after their layout.
+    if lease.store.nodes(&Realm::by_layout(old)).is_ok_and(|nodes| !nodes.is_empty()) {
+        return Ok(());
+    }
+
+    let why = format!(
+        "has {theirs}, but this successor was planned for {ours}; plan it again from the layout, \
+         epoch and tick that the store has. Rename the file's predecessor only if its ids are never \
+         mixed with those of {namespace}; otherwise ids can repeat"
+    );
+    Err(StoreError::fleet(&path.to_string_lossy(), why))
 }
 
 /// If the process's own settings name a voted layout, tells a store that has lost the vote.

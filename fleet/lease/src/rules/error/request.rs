@@ -86,7 +86,7 @@ pub enum StoreError {
     /// The namespace belongs to a scheme with another layout, epoch or tick.
     #[error(
         "namespace {namespace} has {theirs} ({}), not {ours}; restore the earlier layout, epoch \
-         and tick, or replace them with `idgen plan --successor-of`; the ids of two namespaces \
+         and tick, and to replace them, pass those to `idgen plan --successor-of`; the ids of two namespaces \
          can repeat each other, so only if they are never mixed, use another namespace",
         .path.display()
     )]

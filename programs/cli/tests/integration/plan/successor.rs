@@ -207,6 +207,30 @@ fn nothing_generates_before_the_change_or_with_an_edited_epoch() {
 }
 
 #[test]
+fn a_successor_that_was_planned_from_another_epoch_than_the_stores_is_refused() {
+    let planned = Planned::of(EXAMPLE);
+    let folder = planned.folder.path();
+    let order = |epoch| {
+        format!("[scheme]\nname = 'order'\nlayout = '41:10:12'\ntick = '1ms'\nepoch = '{epoch}'")
+    };
+    let plan_from = |file| {
+        fs::remove_file(folder.join("next.toml")).unwrap();
+        let change = "--new-layout 43:10:10 --change-at 2026-01-01 --today 2026-01-01";
+        stdout(folder, &format!("plan --successor-of {file} {change} --write next.toml"));
+    };
+    planned.write("used.toml", &order("2018-01-01"));
+    planned.write("edited.toml", &order("2019-01-01"));
+    stdout(folder, "generate --config used.toml");
+
+    plan_from("edited.toml");
+    planned.refuses("generate --config next.toml", 1, "but this successor was planned for");
+
+    // The refusal has recorded nothing, so the right plan can have the same name.
+    plan_from("used.toml");
+    planned.run("generate");
+}
+
+#[test]
 fn a_file_has_a_successor_even_if_it_has_ended_or_is_one() {
     let planned = Planned::of(EXAMPLE);
     planned.write("ended", "[scheme]\nlayout = '30:10:12'\nepoch = '2020-01-01'\ntick = '1ms'");

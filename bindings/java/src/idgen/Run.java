@@ -1,5 +1,6 @@
 package idgen;
 
+import java.lang.foreign.MemorySegment;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -11,6 +12,11 @@ final class Run {
     private static final VarHandle LONGS = MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
     /** An {@code AtomicLong} would be one more object to load for each number. */
     private static final VarHandle TAKEN = takenField();
+
+    static {
+        // The JIT inlines the read of the epoch only if the classes of memory segments are loaded.
+        MemorySegment.ofBuffer(EPOCH);
+    }
 
     final long first;
     private final long count;
@@ -26,12 +32,19 @@ final class Run {
         epoch = parts[3];
     }
 
-    /** Returns a number, or {@link Native#NONE}. */
+    /**
+     * Returns a number, or {@link Native#NONE}. The JIT profiles a handle before it has a run, and then inlines only
+     * methods of up to 35 bytes, so this one is in three parts.
+     */
     long next() {
-        if ((long) LONGS.getAcquire(EPOCH, 0) != epoch) {
-            return Native.NONE;
-        }
-        long index = (long) TAKEN.getAndAdd(this, 1L);
+        return isCurrent() ? numberAt((long) TAKEN.getAndAdd(this, 1L)) : Native.NONE;
+    }
+
+    private boolean isCurrent() {
+        return (long) LONGS.getAcquire(EPOCH, 0) == epoch;
+    }
+
+    private long numberAt(long index) {
         return index < count ? first + index * step : Native.NONE;
     }
 

@@ -19,6 +19,7 @@ use super::interval::Progress;
 use super::rest::Activity;
 use super::switch::{HasLine, SwitchGuard};
 use crate::process::lock;
+use crate::rules::configuration::Configuration;
 use crate::rules::grant::{Reach, Refusal};
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, Realm, Store, StoreError};
 
@@ -471,6 +472,10 @@ fn past_end_error(line: &dyn Windowed, ask: Ask) -> WindowError {
 /// Its ids could repeat those.
 fn check_predecessor(lease: &Lease) -> Result<(), StoreError> {
     let Some(succession) = &lease.configured_succession else { return Ok(()) };
+    // A vote began from the store's own record, and its file may name an even earlier namespace.
+    if Configuration::is_namespace(succession.successor().name) {
+        return Ok(());
+    }
     let old = succession.predecessor().scheme;
 
     // Any other error either concerns only the old namespace, or also stops the lease.

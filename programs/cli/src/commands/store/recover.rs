@@ -419,7 +419,8 @@ impl Session<'_> {
         if site.checked(survey(&*site.store))?.loss.is_some() {
             let mut open = OpenQuestions::default();
             open.add_missing(&self.diagnosis);
-            let [recover, confirm] = [Remedy::Recover, Remedy::Confirm].map(|it| site.command(&it));
+            let recover = site.command(&Remedy::Recover);
+            let confirm = site.command(&Remedy::Confirm);
             return Err(open.remainder(&recover, &confirm));
         }
         Ok(())

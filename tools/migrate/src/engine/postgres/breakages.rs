@@ -13,8 +13,8 @@ pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
 
     let what = format!(
         "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
-             (error 42803), as Django's annotate() with an aggregate does; on the views, it always \
-             fails: list all selected columns in GROUP BY"
+             (error 42803), as Django's annotate() with an aggregate does; on the views, such a \
+             query fails in every phase: list all selected columns in GROUP BY"
     );
     all.push(Breakage { name: "group-by-key", from: Phase::Swapped, what });
 
